@@ -150,8 +150,8 @@ func peakMemory(call func()) uint64 {
 }
 
 func TestALargeTransactionNeedsLittleMemory(t *testing.T) {
-	suite.Long(t, "it writes 500 MB three times")
-	for _, rowSize := range []int{50_000, 7_000_000, 25_000_000} {
+	suite.Long(t, "it writes 500 MB four times")
+	for _, rowSize := range []int{50_000, 7_000_000, 15_000_000, 40_000_000} {
 		s, rows := everyday{prepare: []string{"CREATE TABLE lab.big (id INT PRIMARY KEY, v LONGBLOB)"},
 			read: "SELECT COUNT(*) AS x FROM lab.big"}.stage(t)
 		statements := []string{"SET GLOBAL max_allowed_packet=67108864"}
@@ -172,12 +172,29 @@ func TestALargeTransactionNeedsLittleMemory(t *testing.T) {
 			_, revertErr = sv.Discard(t.Context(), Revert{Server: addr(s.Server), Set: extra})
 		})
 		t.Logf("rows of %d bytes add %d MiB: %v", rowSize, grown, revertErr)
-		isReversible := rowSize < 8<<20
+		isReversible := rowSize < 32<<20
 		if saveErr != nil || saved.Truncated || (saved.Irreversible == 0) != isReversible || grown >= 64 {
 			t.Errorf("rows of %d bytes add %d MiB: %+v, %v", rowSize, grown, saved, saveErr)
 		}
 		if (revertErr == nil) != isReversible || (rows() == "0") != isReversible {
 			t.Errorf("%s rows of %d bytes remain: %v", rows(), rowSize, revertErr)
 		}
+	}
+}
+
+// Both images of the row exceed the limit for SQL, and as base64 MariaDB's default packet.
+func TestARevertOfALargeRow(t *testing.T) {
+	s, rows := everyday{prepare: []string{"CREATE TABLE lab.big (id INT PRIMARY KEY, v LONGBLOB)",
+		"INSERT INTO lab.big VALUES (1, REPEAT('x', 7000000))"}, read: "SELECT CRC32(v) AS x FROM lab.big"}.stage(t)
+	want := rows()
+	s.exec("UPDATE lab.big SET v = REPEAT('y', 7000001)")
+	s.close()
+	sv, extra := servers(t, testConfig()), since(t, s.Server, s.base)
+	saved, err := sv.SaveTransactions(testContext(t), addr(s.Server), extra, asSQL(io.Discard))
+	if err != nil || saved.Irreversible > 0 || !strings.Contains(saved.Why, "the SQL lacks a row") {
+		t.Errorf("%+v, %v", saved, err)
+	}
+	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err != nil || rows() != want {
+		t.Errorf("the checksum is %s and was %s: %v", rows(), want, err)
 	}
 }

@@ -1,12 +1,9 @@
 package binlog
 
 import (
-	"encoding/base64"
 	"encoding/binary"
 	"hash/crc32"
-	"io"
 	"slices"
-	"strings"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -31,7 +28,6 @@ type inverter struct {
 
 	pending     [][2][]byte // the inverted changes of the next group, in the order of the log
 	pendingSize int
-	events      []byte
 }
 
 func (v *inverter) add(r *rows) error {
@@ -56,11 +52,11 @@ func (v *inverter) add(r *rows) error {
 	return v.endGroup(r)
 }
 
-// endGroup writes the pending rows. Without a key, each gets an event of its own, because MySQL then
-// applies the rows of one event in any order.
+// endGroup writes the pending rows. Without a key, each gets an event of its own, because MySQL
+// then applies the rows of one event in any order.
 func (v *inverter) endGroup(r *rows) error {
-	tableMap := r.own.RawData[replication.EventHeaderSize:]
-	v.events = v.appendEvent(v.events[:0], r.header, replication.TABLE_MAP_EVENT, tableMap)
+	start := v.spool.size
+	v.writeEvent(r.header, replication.TABLE_MAP_EVENT, r.own.RawData[replication.EventHeaderSize:])
 	head, kind := r.invertedHead(), rowsEvents[r.version][deletes-r.kind]
 	body := [][]byte{head}
 	for n, images := range slices.Backward(v.pending) {
@@ -73,12 +69,12 @@ func (v *inverter) endGroup(r *rows) error {
 			flags |= endsStatement
 		}
 		binary.LittleEndian.PutUint16(head[tableIDSize:], flags)
-		v.events, body = v.appendEvent(v.events, r.header, kind, body...), body[:1]
+		v.writeEvent(r.header, kind, body...)
+		body = body[:1]
 	}
 	clear(v.pending)
 	v.pending, v.pendingSize = v.pending[:0], 0
-	v.events = binary.LittleEndian.AppendUint32(v.events, uint32(len(v.events)))
-	_, err := v.spool.Write(v.events)
+	_, err := v.spool.Write(binary.LittleEndian.AppendUint32(nil, uint32(v.spool.size-start)))
 	return err
 }
 
@@ -91,58 +87,25 @@ func (r *rows) invertedHead() []byte {
 	return slices.Concat(head, gomysql.PutLengthEncodedInt(r.event.ColumnCount), r.event.ColumnBitmap2, r.event.ColumnBitmap1)
 }
 
-func (v *inverter) appendEvent(b []byte, like *replication.EventHeader, kind replication.EventType, body ...[]byte) []byte {
-	start := len(b)
-	b = append(binary.LittleEndian.AppendUint32(b, like.Timestamp), byte(kind))
-	b = binary.LittleEndian.AppendUint32(b, like.ServerID)
-	b = append(b, make([]byte, replication.EventHeaderSize-eventSize)...)
+// writeEvent leaves errors to the next write, because the spool repeats them.
+func (v *inverter) writeEvent(like *replication.EventHeader, kind replication.EventType, body ...[]byte) {
+	size := replication.EventHeaderSize
 	for _, part := range body {
-		b = append(b, part...)
+		size += len(part)
 	}
-	if !v.checksums {
-		binary.LittleEndian.PutUint32(b[start+eventSize:], uint32(len(b)-start))
-		return b
+	if v.checksums {
+		size += checksumSize
 	}
-	binary.LittleEndian.PutUint32(b[start+eventSize:], uint32(len(b)-start+checksumSize))
-	return binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b[start:]))
-}
-
-// statementFor returns the statement that lets a server apply events. It needs a request of its
-// own, because MariaDB does not announce the results that follow it.
-func statementFor(events []byte) string {
-	var text strings.Builder
-	text.Grow(base64.StdEncoding.EncodedLen(len(events)) + len("BINLOG ''"))
-	text.WriteString("BINLOG '")
-	encoder := base64.NewEncoder(base64.StdEncoding, &text)
-	_, _ = encoder.Write(events) // a Builder has no errors
-	_ = encoder.Close()
-	text.WriteString("'")
-	return text.String()
-}
-
-// eachStatement sends the groups, the last one first. left is the size of those that remain.
-func (v *inverter) eachStatement(send func(statement string, left int64) error) error {
-	content, err := v.spool.content()
-	for end := content.Size(); end > 0 && err == nil; {
-		v.events = v.events[:0]
-		for end > 0 && len(v.events) < statementSize && err == nil {
-			v.events, end, err = appendPrevious(v.events, content, end)
-		}
-		if err == nil {
-			err = send(statementFor(v.events), end)
-		}
+	header := append(binary.LittleEndian.AppendUint32(nil, like.Timestamp), byte(kind))
+	header = binary.LittleEndian.AppendUint32(header, like.ServerID)
+	header = binary.LittleEndian.AppendUint32(header, uint32(size))
+	header = append(header, make([]byte, replication.EventHeaderSize-len(header))...)
+	var checksum uint32
+	for _, part := range append([][]byte{header}, body...) {
+		checksum = crc32.Update(checksum, crc32.IEEETable, part)
+		_, _ = v.spool.Write(part)
 	}
-	return err
-}
-
-// appendPrevious appends the group that ends at an offset, and returns where it begins.
-func appendPrevious(events []byte, content io.ReaderAt, end int64) (_ []byte, start int64, err error) {
-	var length [lengthSize]byte
-	if _, err := content.ReadAt(length[:], end-lengthSize); err != nil {
-		return events, 0, err
+	if v.checksums {
+		_, _ = v.spool.Write(binary.LittleEndian.AppendUint32(nil, checksum))
 	}
-	at, size := len(events), int(binary.LittleEndian.Uint32(length[:]))
-	events, start = slices.Grow(events, size)[:at+size], end-lengthSize-int64(size)
-	_, err = content.ReadAt(events[at:], start)
-	return events, start, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -14,9 +15,11 @@ import (
 )
 
 const (
-	// eventLimit limits one event in memory, in bytes. Its SQL or its revert needs several times that.
-	// A larger event is only copied.
+	// eventLimit limits one event in memory, in bytes. Its SQL needs several times that. rowsLimit
+	// applies instead to uncompressed rows, whose revert needs three times their size. A larger event
+	// is only copied.
 	eventLimit = 8 << 20
+	rowsLimit  = 32 << 20
 	// firstBuffer is allocated at the start of an event, in bytes.
 	firstBuffer = 16 << 10
 	// shortPacket limits other packets, such as errors, in bytes.
@@ -82,7 +85,7 @@ func (e *eventPacket) take(b []byte) error {
 		return nil
 	}
 	if need := len(e.data) + len(b); need > cap(e.data) {
-		grown := make([]byte, len(e.data), min(max(2*need, firstBuffer), max(need, e.most)))
+		grown := make([]byte, len(e.data), min(max(8*need, firstBuffer), max(need, e.most)))
 		copy(grown, e.data)
 		e.data = grown
 	}
@@ -103,11 +106,20 @@ func (e *eventPacket) begin() error {
 	}
 	e.most = int(size)
 	e.isNeeded = kind == replication.FORMAT_DESCRIPTION_EVENT || e.needs(kind)
-	e.unread = !e.isNeeded || size > eventLimit
+	e.unread = !e.isNeeded || e.most > limitOf(kind)
 	if e.copies != nil {
 		e.copy = e.copies(kind)
 	}
 	return e.pass(e.data)
+}
+
+func limitOf(kind replication.EventType) int {
+	for _, kinds := range rowsEvents {
+		if slices.Contains(kinds, kind) {
+			return rowsLimit
+		}
+	}
+	return eventLimit
 }
 
 // pass adds bytes to the checksum and to the copy.
@@ -132,7 +144,8 @@ func (e *eventPacket) event() ([]byte, error) {
 	case e.got < replication.EventHeaderSize || e.got != e.most:
 		return nil, fmt.Errorf("%w: a binary log event is truncated", sqltext.ErrMalformed)
 	case e.unread && e.isNeeded:
-		return nil, undecodedError{fmt.Errorf("%w: an event is larger than %d MiB", ErrTooLarge, eventLimit>>20)}
+		limit := limitOf(replication.EventType(e.data[eventKind]))
+		return nil, undecodedError{fmt.Errorf("%w: an event is larger than %d MiB", ErrTooLarge, limit>>20)}
 	case e.unread:
 		return nil, nil
 	}

@@ -38,6 +38,7 @@ type Revert struct {
 	options     RevertOptions
 	definitions definitions
 	inverter    *inverter // nil without statements
+	packets     int
 	format      []byte
 	balance     balance
 	hasher      rowHasher
@@ -56,7 +57,7 @@ type savepoint struct {
 // PlanRevert reads transactions, and inverts their row events. It returns an [*Obstacle] unless all
 // of them are known to be reversible.
 func (l *Logs) PlanRevert(ctx context.Context, o RevertOptions) (*Revert, error) {
-	r := &Revert{options: o, definitions: definitions{server: l.Server}}
+	r := &Revert{options: o, packets: packets(l.Flavor), definitions: definitions{server: l.Server}}
 	if o.TempDir != "" {
 		s, err := newSpool(o.TempDir)
 		if err != nil {
@@ -85,15 +86,6 @@ func (r *Revert) Close() {
 
 // IsProved reports whether the log shows that the revert has restored exactly the earlier rows.
 func (r *Revert) IsProved() bool { return r.HasRun && r.balance == balance{} }
-
-// FormatStatement returns the statement that a session needs before those of [Revert.Send].
-func (r *Revert) FormatStatement() string { return statementFor(r.format) }
-
-// Send passes on each statement of the revert, with the part of all that is done after it.
-func (r *Revert) Send(send func(statement string, done float64) error) error {
-	all := float64(r.inverter.spool.size)
-	return r.inverter.eachStatement(func(statement string, left int64) error { return send(statement, 1-float64(left)/all) })
-}
 
 func (r *Revert) isOwn(t *transaction) bool { return !t.id.Empty() && r.options.Own.Contains(t.id) }
 
@@ -161,7 +153,7 @@ func (r *Revert) addRows(t *transaction, changed *rows) (*Obstacle, error) {
 	})
 	const base64Growth = 1.34
 	const otherRows = statementSize + 4*groupSize // in the same statement
-	if base64Growth*float64(largest+len(changed.own.RawData)+otherRows) > float64(r.options.MaxPacket) && t.isWanted {
+	if base64Growth*float64(largest+len(changed.own.RawData)+otherRows) > float64(r.packets*r.options.MaxPacket) && t.isWanted {
 		return obstacle(CauseSize, "a row of %s is too large for max_allowed_packet", changed.table.name), nil
 	}
 	if err != nil || r.inverter == nil || !t.isWanted {

@@ -26,6 +26,10 @@ func (s *script) addRows(ctx context.Context, d *definitions, c *change) error {
 		s.lacks(r.mismatch.Reason, "")
 		return nil
 	}
+	if r.header.EventSize > eventLimit {
+		s.lacks(fmt.Sprintf("the SQL lacks a row of %s that is larger than %d MiB", r.table.name, eventLimit>>20), "")
+		return nil
+	}
 	isRepeated, err := s.noteTriggers(ctx, d, r)
 	if err != nil {
 		return err

@@ -57,7 +57,7 @@ func newRevert(r *Reading) Revert {
 func (mariadb) RevertSession(r *Reading) Revert {
 	s := newRevert(r)
 	s.Begin = []sqltext.Statement{
-		sqltext.Plain("SET SESSION gtid_domain_id=%d, server_id=%d", revertDomain, r.State.ServerID),
+		sqltext.Plain("SET SESSION gtid_domain_id=%d, server_id=%d, binlog_annotate_row_events=0", revertDomain, r.State.ServerID),
 		sqltext.Plain("START TRANSACTION READ WRITE"),
 	}
 	return s

@@ -72,6 +72,7 @@ var limitsInCode = map[string]limitInCode{
 	"the settings in such":     constantIn("cli/importer/parse.go", "maxSettings"),
 	"one saved transaction":    constantIn("mysql/binlog/script.go", "transactionLimit"),
 	"one file of saved":        constantIn("sidecar/rescue/space.go", "fileLimit"),
+	"one row in a revert":      constantIn("mysql/binlog/packet.go", "rowsLimit"),
 	"one row or statement":     constantIn("mysql/binlog/packet.go", "eventLimit"),
 	"all saved transactions":   constantIn("sidecar/rescue/space.go", "dirLimit"),
 
