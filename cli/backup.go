@@ -116,7 +116,7 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 	}
 	if err := state.CheckFinished(); err != nil {
 		return exitWith(exitRefused, fmt.Errorf("cannot %s from %s, and nothing was changed: %w\nFirst %s with that "+
-			"version. Upgrade after these steps.", what, source, err, what))
+			"version, and upgrade after these steps", what, source, err, what))
 	}
 	if running := node.RunningVoters(ctx, state); len(running) > 0 {
 		return exitWith(exitRefused, fmt.Errorf("cannot %s: Remora is still running on %s; stop the sidecar on every "+

@@ -38,7 +38,7 @@ type Discarded struct {
 
 // ErrUnproved reports that a revert has changed a server, and its log does not show the earlier
 // rows.
-var ErrUnproved = errors.New("Remora has reverted rows, but cannot prove that the tables are as before")
+var ErrUnproved = errors.New("rows were reverted, but Remora cannot prove that the tables are as before")
 
 const cloneInstead = "clone the server instead"
 

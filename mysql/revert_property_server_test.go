@@ -38,7 +38,8 @@ func newCaseServer(t *testing.T, l *lab.Lab, name string) *caseServer {
 	s.reset = []string{"DROP DATABASE IF EXISTS work", since82(t, server, "RESET MASTER", "RESET BINARY LOGS AND GTIDS"),
 		"SET GLOBAL binlog_row_metadata=DEFAULT"}
 	if s.Flavor() == lab.MariaDB {
-		s.reset = append(s.reset, "SET GLOBAL gtid_slave_pos='', log_bin_compress=0")
+		s.reset = append(s.reset, "SET GLOBAL gtid_slave_pos='', log_bin_compress=0",
+			"SET GLOBAL gtid_strict_mode=0") // a sequence takes a GTID of its own when its events are applied
 	}
 	return s
 }

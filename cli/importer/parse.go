@@ -70,13 +70,14 @@ func parse(file string, raw []byte) *source {
 	return s
 }
 
-// The limits of the import.
+// MaxFileSize limits orchestrator's file, and each file that it names.
+const MaxFileSize textfile.Limit = 1
+
+// The other limits of the import.
 const (
-	// MaxFileSize limits orchestrator's file, and each file that it names.
-	MaxFileSize    textfile.Limit = 1
-	maxSettings                   = 1000
-	maxListItems                  = 1000
-	maxShellLength                = 255 // each hook repeats the name of the shell
+	maxSettings    = 1000
+	maxListItems   = 1000
+	maxShellLength = 255 // each hook repeats the name of the shell
 )
 
 func (s *source) find(key string) (entry, bool) {

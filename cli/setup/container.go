@@ -48,7 +48,7 @@ func writeProxyConfig(file, template string) error {
 	if err := errors.Join(failures...); err != nil {
 		return err
 	}
-	return os.WriteFile(file, []byte(text), 0o600) //nolint:gosec // the operator names the directory
+	return os.WriteFile(file, []byte(text), 0o600)
 }
 
 // readForProxy returns a secret in the syntax of libconfig's strings. ProxySQL 2.7 puts passwords

@@ -21,7 +21,9 @@ func literal(v any, col column) (text string, exact, ok bool) {
 	case nil:
 		return "NULL", true, true
 	case int8, int16, int32, int64, int:
-		return integerLiteral(v, col), true, true
+		text = integerLiteral(v, col)
+		_, overflow := strconv.ParseInt(text, 10, 64)
+		return text, overflow == nil || col.kind != "set", true // a SET is compared as a signed number
 	case uint8, uint16, uint32, uint64:
 		return fmt.Sprint(v), true, true
 	case float32:
@@ -87,7 +89,12 @@ func textLiteral(s string, col column) (text string, exact, ok bool) {
 		if decimal.MatchString(s) {
 			return s, true, true
 		}
-	case "date", "datetime", "timestamp", "time", "year":
+	case "timestamp":
+		if fraction, isZero := strings.CutPrefix(s, "0000-00-00 00:00:00."); isZero && strings.Trim(fraction, "0") != "" {
+			s = "1970-01-01 00:00:00." + fraction // the first second is not the zero value
+		}
+		return sqltext.Quote(s), true, true
+	case "date", "datetime", "time", "year":
 		return sqltext.Quote(s), true, true
 	case "json": // MySQL's; MariaDB's is a longtext
 		return sqltext.Quote(s), false, true
@@ -98,7 +105,9 @@ func textLiteral(s string, col column) (text string, exact, ok bool) {
 		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true
 	case "uuid", "inet6", "inet4":
 		return fixedLiteral(s, col.kind)
-	case "vector", "varbinary", "tinyblob", "blob", "mediumblob", "longblob",
+	case "vector": // MySQL cannot compare it
+		return "X'" + hex.EncodeToString([]byte(s)) + "'", false, true
+	case "varbinary", "tinyblob", "blob", "mediumblob", "longblob",
 		"geometry", "point", "linestring", "polygon", "multipoint", "multilinestring", "multipolygon", "geometrycollection",
 		"geomcollection":
 		return "X'" + hex.EncodeToString([]byte(s)) + "'", true, true

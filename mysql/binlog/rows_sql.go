@@ -27,6 +27,7 @@ func (s *script) addRows(ctx context.Context, d *definitions, c *change) error {
 		return nil
 	}
 	if r.header.EventSize > eventLimit {
+		s.incomplete[r.table.name] = true
 		s.lacks(fmt.Sprintf("the SQL lacks a row of %s that is larger than %d MiB", r.table.name, eventLimit>>20), "")
 		return nil
 	}
@@ -105,11 +106,18 @@ func (s *script) addRow(r *rows, rawBefore, rawAfter *rawImage, isRepeated bool)
 	if before != nil && before.isHistory {
 		lacks = "the SQL lacks a change of the history of " + r.table.name
 	}
+	if before != nil && !r.table.hasKey && slices.ContainsFunc(before.values, func(v value) bool { return !v.isExact }) {
+		inexact = "the SQL may change another row of " + r.table.name + ", which has no primary key"
+	}
 	if inexact != "" {
 		s.isInexact(inexact)
 	}
+	if s.incomplete[r.table.name] {
+		lacks = cmp.Or(lacks, "this may depend on an earlier change of "+r.table.name+" that the SQL lacks")
+	}
 	switch text := statementOf(before, after); {
 	case lacks != "":
+		s.incomplete[r.table.name] = true
 		s.lacks(lacks, text)
 	case isRepeated:
 		comment(&s.text, text)

@@ -31,6 +31,8 @@ type script struct {
 	now   scriptTransaction
 	// tables have had rows so far. The keys are quoted, the values are as in [changedTable].
 	tables map[string]string
+	// incomplete are the tables with a change that the SQL lacks. Their later statements could fail.
+	incomplete map[string]bool
 }
 
 type scriptTransaction struct {
@@ -47,7 +49,8 @@ func newScript(to Files, saved *Saved) (*script, error) {
 		return nil, err
 	}
 	spool, err := newSpool(to.TempDir)
-	return &script{out: to.SQL, left: to.SQLLimit, saved: saved, spool: spool, tables: map[string]string{}}, err
+	return &script{out: to.SQL, left: to.SQLLimit, saved: saved, spool: spool, tables: map[string]string{},
+		incomplete: map[string]bool{}}, err
 }
 
 func (s *script) close() { s.spool.close() }

@@ -143,7 +143,7 @@ func copyOfLog(path string, _ int, _ fs.FileMode) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotInspected, err)
 	}
-	os.Remove(copied.Name()) // it stays open
+	_ = os.Remove(copied.Name()) // it stays open
 	for began := time.Now(); time.Since(began) < copyTime; {
 		before := headOf(original)
 		if _, err := io.Copy(io.NewOffsetWriter(copied, 0), io.NewSectionReader(original, 0, 1<<62)); err != nil {

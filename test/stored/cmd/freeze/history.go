@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -87,7 +87,7 @@ func (h history) play(ctx context.Context, o options) error {
 
 // remora runs a command on node1, and returns its standard output.
 func (h history) remora(ctx context.Context, args ...string) ([]byte, error) {
-	log.Print("remora ", strings.Join(args, " "))
+	slog.Info("running remora", "arguments", strings.Join(args, " "))
 	cmd := exec.CommandContext(ctx, h.Binary, args...)
 	cmd.Env = slices.Concat(os.Environ(), h.Env(0), []string{"STATE_DIRECTORY=" + dataDir, "REMORA_CONFIG=" + configFile})
 	cmd.Stderr = os.Stderr
@@ -247,7 +247,7 @@ func (h history) leaveRelaxed(ctx context.Context) error {
 	ended := make(chan error, 1)
 	go func() { ended <- h.command("switchover", fleet.Cluster, "--yes", "--to", target.Addr)(ctx) }()
 	err = errors.Join(await(ctx, "relaxed syncing", isTrue(target, "SELECT @@sync_binlog <> 1")), target.Kill())
-	log.Printf("the interrupted switchover: %v", <-ended)
+	slog.Info("interrupted switchover ended", "error", <-ended)
 	return err
 }
 

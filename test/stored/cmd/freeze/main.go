@@ -10,7 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log"
+	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -33,11 +33,13 @@ func main() {
 	flag.StringVar(&o.policy, "policy", "", "add `YAML` to the policy of the cluster")
 	flag.Parse()
 	if flag.NArg() != 2 {
-		log.Fatal("usage: freeze [-open-operation] [-policy YAML] PROGRAM NEW_DIRECTORY")
+		fmt.Fprintln(os.Stderr, "usage: freeze [-open-operation] [-policy YAML] PROGRAM NEW_DIRECTORY")
+		os.Exit(2)
 	}
 	o.program, o.output = flag.Arg(0), flag.Arg(1)
 	if err := run(o); err != nil {
-		log.Fatal(err)
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
 }
 
@@ -59,7 +61,7 @@ func run(o options) (err error) {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, timeLimit)
 	defer cancel()
-	l, err := lab.New(ctx, lab.Options{Logf: log.Printf})
+	l, err := lab.New(ctx, lab.Options{Logf: slog.NewLogLogger(slog.Default().Handler(), slog.LevelInfo).Printf})
 	if err != nil {
 		return err
 	}
