@@ -172,14 +172,16 @@ func (c *comparison) addVersion(transaction int, t *comparedTable, before, after
 	row.versions, row.by = append(row.versions, after), append(row.by, transaction)
 }
 
-// version returns the newest version of a row that the server has; -1 if it has none of them.
+// version returns the newest version of a row that the server has; -1 if it has none of them. If
+// the file returns to an earlier version, that one counts: nothing shows that the changes have run.
 func (c *comparison) version(ctx context.Context, row *comparedRow) (version int, exists, ok bool) {
 	for version = len(row.versions) - 1; version >= 0; version-- {
 		found, ok := c.read(ctx, fmt.Sprintf("SELECT %s AS same FROM %s WHERE %s",
 			cmp.Or(row.table.equals(row.versions[version]), "0"), row.table.name, row.key))
 		exists = len(found) > 0
 		if !ok || (!exists && row.versions[version] == nil) || found.First()["same"] == "1" {
-			return version, exists, ok
+			isSame := func(values binlog.Values) bool { return maps.Equal(values, row.versions[version]) }
+			return slices.IndexFunc(row.versions, isSame), exists, ok
 		}
 	}
 	return version, exists, true

@@ -90,8 +90,8 @@ func (a *actor) sendRevert(ctx context.Context, session dialect.Revert, p discar
 	return p.Send(func(statement string, done float64) error {
 		err := a.session.Exec(ctx, statement)
 		if number := client.ErrorNumber(err); changedRowErrors[number] {
-			err = &model.FinalError{Solution: cloneInstead,
-				Err: fmt.Errorf("a row has changed since the transaction (error %d), so no rows were reverted", number)}
+			return a.failed("%w", &model.FinalError{Solution: cloneInstead,
+				Err: fmt.Errorf("a row has changed since the transaction (error %d), so no rows were reverted", number)})
 		}
 		if err == nil && request.Progress != nil {
 			request.Progress(int(done*float64(p.Rows)), p.Rows)

@@ -193,6 +193,8 @@ func TestSavedTransactionsAreComparedWithThePrimary(t *testing.T) {
 		{"UPDATE lab.orders SET n=1 WHERE id=2", "conflicts `id`=2"},
 		{"DELETE FROM lab.orders WHERE id=3", "present"},
 		{"UPDATE lab.orders SET n=1 WHERE id=4", "conflicts `id`=4"},
+		{"INSERT INTO lab.orders VALUES (8, 'h', 0)", "applies"},
+		{"DELETE FROM lab.orders WHERE id=8", "applies"},
 		{"INSERT INTO lab.bare VALUES (1)", "unknown"},
 		{"CREATE TABLE lab.later (n INT)", "unknown"},
 	}

@@ -93,6 +93,10 @@ func (l Attempts) With(owner Owner, res StepResult, err error) Attempts {
 	l = xslices.Filter(l, func(t Attempt) bool {
 		return t.Owner != OwnerRepair || res.Started.Sub(t.First) < policy.RepairWindow
 	})
+	if res.Step.Kind == Discard && res.Error == "" { // the next extra transactions are other ones
+		saving := StepKey{Kind: SaveErrant, Target: res.Step.Target}
+		l = xslices.Filter(l, func(t Attempt) bool { return t.Step != saving })
+	}
 	t := l.Find(owner, res.Step)
 	if t.Step.Kind == "" || (owner == OwnerRecovery && !t.Failed()) {
 		t.Step, t.Owner, t.First = res.Step.Key(), owner, res.Started

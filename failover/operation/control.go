@@ -92,7 +92,8 @@ func failed(op model.Operation, why string) model.Operation {
 	case model.PhaseCopying:
 		op.Remedy = say.CheckCopy(t.Server, resumeCommand(&op))
 	case model.PhaseReverting:
-		op.Remedy = say.CorrectThen(discardCommand(&op))
+		op.Remedy = say.CorrectThen(discardCommand(&op)) +
+			". If the cause says to clone the server, use --clone instead of --discard"
 	default:
 		op.Remedy = say.CorrectThen(resumeCommand(&op))
 	}
