@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"runtime"
 	"slices"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	// eventLimit limits one event in memory, in bytes. Its SQL needs several times that. rowsLimit
+	// eventLimit limits one event in memory, in bytes. rowsLimit
 	// applies instead to uncompressed rows, whose revert needs three times their size. A larger event
 	// is only copied.
 	eventLimit = 8 << 20
@@ -107,6 +108,9 @@ func (e *eventPacket) begin() error {
 	e.most = int(size)
 	e.isNeeded = kind == replication.FORMAT_DESCRIPTION_EVENT || e.needs(kind)
 	e.unread = !e.isNeeded || e.most > limitOf(kind)
+	if !e.unread && e.most > sqlRowLimit {
+		runtime.GC() // or the previous large events would double the memory
+	}
 	if e.copies != nil {
 		e.copy = e.copies(kind)
 	}

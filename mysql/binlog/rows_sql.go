@@ -26,9 +26,9 @@ func (s *script) addRows(ctx context.Context, d *definitions, c *change) error {
 		s.lacks(r.mismatch.Reason, "")
 		return nil
 	}
-	if r.header.EventSize > eventLimit {
+	if r.header.EventSize > sqlRowLimit {
 		s.incomplete[r.table.name] = true
-		s.lacks(fmt.Sprintf("the SQL lacks a row of %s that is larger than %d MiB", r.table.name, eventLimit>>20), "")
+		s.lacks(fmt.Sprintf("the SQL lacks a row of %s that is larger than %d MiB", r.table.name, sqlRowLimit>>20), "")
 		return nil
 	}
 	isRepeated, err := s.noteTriggers(ctx, d, r)

@@ -4044,7 +4044,7 @@ export interface components {
             paused?: components["schemas"]["Paused"];
             /** @description Observed is true if another tool controls the cluster, so that Remora changes nothing. */
             observed?: boolean;
-            /** @description Rescued lists the transactions that were saved as SQL, the newest last. */
+            /** @description Rescued lists the saved transactions, the newest last. */
             rescued?: components["schemas"]["Rescued"][];
             /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
             properties?: components["schemas"]["PolicyProperties"][];
@@ -4103,6 +4103,8 @@ export interface components {
              *     running.
              */
             pending_statements?: components["schemas"]["PendingStatement"][];
+            /** @description Reverts are the reverts that are running. */
+            reverts?: components["schemas"]["RunningRevert"][];
             /** @description Preparation is the wait of a requested switchover for its target. */
             preparation?: components["schemas"]["Preparation"];
             /** @description ActiveFindings are the present findings, each with the time of its beginning. */
@@ -5576,7 +5578,7 @@ export interface components {
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
         };
-        /** @description Rescued describes a file in which a sidecar has saved errant transactions as SQL. */
+        /** @description Rescued describes the files in which a sidecar has saved errant transactions. */
         Rescued: {
             /** @description Server is the address of the server, as host:port. */
             server: string;
@@ -5584,14 +5586,21 @@ export interface components {
             set: string;
             /** @description Node is the sidecar that has the file. */
             node: string;
-            /** @description File is the path of the file on that node. */
+            /**
+             * @description File is the path of the SQL on that node. If it ends in ".binlog.sql", the same path without
+             *     ".sql" is a binary log with the exact copy.
+             */
             file: string;
             /** @description Transactions is the number of saved transactions. */
             transactions: number;
             /** @description Changes is the number of statements and rows. */
             changes: number;
-            /** @description Note describes what is missing in the file. It is empty if the file is complete. */
+            /** @description Note describes what was not saved. It is empty if the copy is complete. */
             note?: string;
+            /** @description SQLNote describes what the SQL lacks or would repeat, although the exact copy has it. */
+            sql_note?: string;
+            /** @description Obstacle is the reason for the first of the Irreversible transactions. */
+            obstacle?: string;
             /**
              * @description LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
              *     purged.
@@ -5611,10 +5620,7 @@ export interface components {
             idle?: number;
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
-            /**
-             * @description LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
-             *     revert could then insert a row twice.
-             */
+            /** @description LacksKeys is true if a changed table has no primary key. */
             lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
@@ -5646,14 +5652,21 @@ export interface components {
             set: string;
             /** @description Node is the sidecar that has the file. */
             node: string;
-            /** @description File is the path of the file on that node. */
+            /**
+             * @description File is the path of the SQL on that node. If it ends in ".binlog.sql", the same path without
+             *     ".sql" is a binary log with the exact copy.
+             */
             file: string;
             /** @description Transactions is the number of saved transactions. */
             transactions: number;
             /** @description Changes is the number of statements and rows. */
             changes: number;
-            /** @description Note describes what is missing in the file. It is empty if the file is complete. */
+            /** @description Note describes what was not saved. It is empty if the copy is complete. */
             note?: string;
+            /** @description SQLNote describes what the SQL lacks or would repeat, although the exact copy has it. */
+            sql_note?: string;
+            /** @description Obstacle is the reason for the first of the Irreversible transactions. */
+            obstacle?: string;
             /**
              * @description LacksOnlyUnlogged is true if the missing transactions are in no binary log, and were not
              *     purged.
@@ -5673,10 +5686,7 @@ export interface components {
             idle?: number;
             /** @description Irreversible is the number of saved transactions that Remora could not revert, such as DDL. */
             irreversible?: number;
-            /**
-             * @description LacksKeys is true if a changed table has no primary key. The repetition of an interrupted
-             *     revert could then insert a row twice.
-             */
+            /** @description LacksKeys is true if a changed table has no primary key. */
             lacks_keys?: boolean;
             /** @description Data contains the GTIDs of the transactions that change data. It is omitted if it is very large. */
             data?: string;
@@ -5694,6 +5704,20 @@ export interface components {
         ResumeRequest: {
             /** @description By names the person or program that made the request. */
             by?: string;
+        };
+        /** @description RunningRevert is the progress of a revert. */
+        RunningRevert: {
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
+            /**
+             * Format: date-time
+             * @description Since is when it began.
+             */
+            since: string;
+            /** @description Done is the number of reverted rows. */
+            done: number;
+            /** @description Rows is the number of all rows. It is 0 while Remora reads the binary logs. */
+            rows: number;
         };
         /** @description SavedTransaction is the comparison of one saved transaction with the primary. */
         SavedTransaction: {
@@ -7227,6 +7251,11 @@ export interface components {
             applier?: components["schemas"]["TopologyApplier"];
             /** @description Upstream is the channel [UpstreamChannel], which is not in Sources. Nil: there is none. */
             upstream?: components["schemas"]["TopologySource"];
+            /**
+             * @description HasUnprovedRevert is true from the commit of a revert until Remora has proved its result, and
+             *     has deleted the binary logs. The other fields omit the GTID of that commit.
+             */
+            has_unproved_revert?: boolean;
             /** @description Replicas are the connected replicas, by their report_host. */
             replicas?: string[];
             /** @description UnnamedReplicas counts the further replicas, which report no address, or that of another one. */
@@ -7603,6 +7632,7 @@ export type Rescued = components['schemas']['Rescued'];
 export type RescuedCheck = components['schemas']['RescuedCheck'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
+export type RunningRevert = components['schemas']['RunningRevert'];
 export type SavedTransaction = components['schemas']['SavedTransaction'];
 export type SeenCommits = components['schemas']['SeenCommits'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
