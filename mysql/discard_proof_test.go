@@ -151,7 +151,7 @@ func peakMemory(call func()) uint64 {
 
 func TestALargeTransactionNeedsLittleMemory(t *testing.T) {
 	suite.Long(t, "it writes 500 MB four times")
-	for _, rowSize := range []int{50_000, 2_000_000, 15_000_000, 40_000_000} {
+	for _, rowSize := range []int{50_000, 1_000_000, 15_000_000, 40_000_000} {
 		s, rows := everyday{prepare: []string{"CREATE TABLE lab.big (id INT PRIMARY KEY, v LONGBLOB)"},
 			read: "SELECT COUNT(*) AS x FROM lab.big"}.stage(t)
 		statements := []string{"SET GLOBAL max_allowed_packet=67108864"}

@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	// eventLimit limits one event in memory, in bytes. rowsLimit
-	// applies instead to uncompressed rows, whose revert needs three times their size. A larger event
-	// is only copied.
+	// eventLimit limits one event in memory, in bytes. rowsLimit applies instead to uncompressed rows,
+	// whose revert needs three times their size. A larger event is only copied.
 	eventLimit = 8 << 20
 	rowsLimit  = 32 << 20
 	// firstBuffer is allocated at the start of an event, in bytes.

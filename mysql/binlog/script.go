@@ -15,8 +15,8 @@ import (
 // transactionLimit limits the SQL of one transaction in bytes.
 const transactionLimit = 64 << 20
 
-// sqlRowLimit limits a row event that becomes SQL, in bytes. That needs about 25 times its size.
-const sqlRowLimit = 2 << 20
+// sqlRowLimit limits a row event that becomes SQL, in bytes. That needs about 35 times its size.
+const sqlRowLimit = 1 << 20
 
 // notReplayable begins the comment that stands for a change without a statement.
 const notReplayable = "not replayable: "
