@@ -49,15 +49,17 @@ func TestASidecarStartsFenced(t *testing.T) {
 	})
 }
 
-// A new cluster may fail the checks. But a node without a ledger may have lost its disk.
+// Remora may never be able to manage a cluster. But a node without a ledger may have lost its disk.
 func TestAClusterThatWasNeverRoutedIsNotFenced(t *testing.T) {
-	for _, c := range []struct{ hasLedger, wasManaged, isFenced bool }{
+	for _, c := range []struct{ hasLedger, isManageable, isFenced bool }{
 		{true, true, false}, {true, false, false}, {false, false, false}, {false, true, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()
 			f.peer.Set(false)
-			f.proxy.Now.WasManaged = c.wasManaged
+			if !c.isManageable {
+				f.local.ReadsManageable = func(string) bool { return false }
+			}
 			after := f.start(t)
 			if !c.hasLedger {
 				f.raft.Mu.Lock()

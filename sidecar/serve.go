@@ -106,7 +106,6 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 		return err
 	}
 	defer openServers(&ports, passwords, log)()
-	ports.Commands = hooks.Runner{DataDir: cfg.DataDir}
 	started(&ports)
 	s := New(cfg, ports, log, version)
 	s.webhooks, passwords.specs = webhooks, s.Specs
@@ -230,7 +229,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, cfg.DataDir, log)
+	ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log)
 	if err != nil {
 		return err
 	}
@@ -253,7 +252,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 // openServers sets the ports that change servers. The returned function closes their connections.
 func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
-	ports.Passwords = passwords.digests
+	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
 	ports.ReadSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View {
 		prober := probe.New(a, passwords.current.Load().adapter("", spec), "", nil)

@@ -20,8 +20,6 @@ type Remedy string
 // The remedies.
 const (
 	GrantPrivileges   Remedy = "grant_privileges"
-	RevokePrivileges  Remedy = "revoke_privileges"
-	ConvertTable      Remedy = "convert_table"
 	RemoveLimits      Remedy = "remove_limits"
 	SetVariables      Remedy = "set_variables"
 	ChangeSource      Remedy = "change_source"
@@ -38,7 +36,7 @@ const (
 // ServerRemedies lists every kind of statements for database servers.
 func ServerRemedies() []Remedy {
 	return []Remedy{GrantPrivileges, RemoveLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
-		InstallPlugin, ReloadTLS, RevokePrivileges, ConvertTable}
+		InstallPlugin, ReloadTLS}
 }
 
 // ProxyRemedies lists every kind of statements for ProxySQL.

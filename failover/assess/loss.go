@@ -23,17 +23,14 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 		return nil
 	}
 	to := c.Server(c.Intent.To)
-	var lost []model.LostPart
-	if why := c.WhyDoubted(to); why != nil {
-		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: why.String(), IsDoubt: true})
-	}
 	if c.Intent.Positions {
-		return append(c.lossWithoutGTID(c.Intent), lost...)
+		return c.lossWithoutGTID(c.Intent)
 	}
 	if !to.WasRead() || (c.Intent.Kind == model.KindSwitchover && c.handedOver(to)) {
-		return lost
+		return nil
 	}
 	guarantee := c.Guarantee(to)
+	var lost []model.LostPart
 	for _, s := range c.Servers {
 		if s.Addr == c.Intent.To || s.state == nil || s.state.Group != "" || s.Record.Cloning != nil {
 			continue

@@ -36,9 +36,7 @@ func (c *Cluster) firstSite() model.Site {
 	switch other := c.OtherSite(); {
 	case follows && !isWritable:
 		return model.Site{State: model.SiteStandby, Message: say.ServersFollowUpstream}
-	case c.Upstream.Site == "" || (c.Observed && !c.AwaitsChecks):
-		return configured
-	case c.AwaitsChecks && !isWritable && c.Upstream.Role == policy.RoleStandby && !c.WasManaged():
+	case c.Upstream.Site == "" || c.Observed:
 		return configured
 	case !isWritable || other == nil:
 		return asking

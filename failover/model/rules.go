@@ -18,7 +18,6 @@ const (
 	RuleContained        = "contained"
 	RuleDivergent        = "divergent"
 	RuleDoctor           = "doctor"
-	RuleDoubted          = "doubted"
 	RuleDowntime         = "downtime"
 	RuleDurability       = "durability"
 	RuleErrant           = "errant"

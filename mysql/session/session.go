@@ -304,8 +304,7 @@ func (s *Session) ShowFirstWorkerError(ctx context.Context, r *dialect.Reading) 
 			continue
 		}
 		first := results[0].First()
-		c.SQLErrno = first.Integer("number")
-		c.SQLError = sqltext.ApplierError(c.SQLErrno, first["message"])
+		c.SQLErrno, c.SQLError = first.Integer("number"), sqltext.WithoutValues(first["message"])
 		r.State.Sources[i].SQLErrno, r.State.Sources[i].SQLError = c.SQLErrno, c.SQLError
 	}
 }

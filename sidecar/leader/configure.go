@@ -29,14 +29,11 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 	state := t.Ports.Consensus.State()
 	reply, next := api.ConfigReply{Version: state.Specs.Version}, map[string]policy.Cluster{}
 	maps.Copy(next, state.Specs.Clusters)
-	cfg := t.Config.Current()
-	inherited := cfg.ClusterFile().Defaults(state.Specs.Clusters).NewCluster()
-	for name, spec := range r.Clusters {
-		next[name] = spec.Completed(next[name]).Completed(inherited)
-	}
+	maps.Copy(next, r.Clusters)
 	for _, name := range r.Remove {
 		delete(next, name)
 	}
+	cfg := t.Config.Current()
 	if err := errors.Join(cfg.CheckClusters(next, state.Specs.Clusters),
 		cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
 		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
@@ -99,8 +96,7 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 		if ctl == nil || before.Observes(name) || !t.Ports.Consensus.State().Observes(name) {
 			continue
 		}
-		_, err := ctl.Manage(ctx, api.ManageRequest{By: by, Force: true}, nil)
-		if err != nil && t.Ports.Consensus.State().Observes(name) {
+		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}, nil); err != nil && t.Ports.Consensus.State().Observes(name) {
 			failed = errors.Join(failed, fmt.Errorf("cluster %s could not be removed and is now in observe mode, "+
 				"without automatic failover; retry the removal, or run `remora cluster manage %[1]s`", name))
 		}
@@ -211,7 +207,7 @@ func (t *Term) releaseForRemoval(ctx context.Context, cluster string, r api.Mana
 	if ctl == nil || state.Clusters[cluster].Route.Epoch == 0 {
 		return nil
 	}
-	if !state.Observes(cluster) || state.Clusters[cluster].AwaitsChecks {
+	if !state.Observes(cluster) {
 		plan, err := ctl.Release(ctx, r)
 		if err == nil && len(plan.Refusals) > 0 {
 			err = &api.RefusedError{Refusals: plan.Refusals,

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
@@ -249,14 +250,14 @@ func (o *operations) runCommand(ctx context.Context, op *model.Operation, a topo
 	ended := make(chan hooks.Result, 1)
 	go func() {
 		out := o.Ports.Commands.Run(context.WithoutCancel(ctx), hooks.Command{Args: hooks.Shell(values.Expand(line)),
-			Env: values.Environment(), Timeout: op.Timeout.D(), Name: "restart-" + o.cluster})
+			Env: values.Environment(), Timeout: op.Timeout.D()})
 		o.Log.Info("restart command ended", "operation", op.ID, "server", a, "exit", out.Exit, "took", out.Took,
-			"message", hooks.Message(out.Output))
+			"output", out.Output)
 		ended <- out
 	}()
 	select {
 	case out := <-ended:
-		return out.Failure()
+		return cloning.CommandError(out)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

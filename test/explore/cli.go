@@ -21,9 +21,7 @@ import (
 type status struct {
 	State   string
 	Primary string
-	// Observed is true until the cluster has passed the checks for management.
-	Observed bool
-	Writes   struct {
+	Writes  struct {
 		Possible, Cause string
 		Actions         []advice.Action
 	}

@@ -237,9 +237,7 @@ const Hooks = ({ hooks }: { hooks: Hook[] }): JSX.Element => (
           <code>{hook.command}</code>
         </p>
         {hook.error && <p>{prose(hook.error)}</p>}
-        <pre tabIndex={0}>
-          {hook.output || (hook.command ? 'No output' : 'The output is shown to the role operate.')}
-        </pre>
+        <pre tabIndex={0}>{hook.output || 'No output'}</pre>
       </details>
     ))}
   </Section>

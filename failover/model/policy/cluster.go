@@ -34,7 +34,7 @@ type Mode string
 
 // The modes.
 const (
-	Manage  Mode = "manage"  // manage it as soon as it passes the checks of `remora cluster manage`
+	Manage  Mode = "manage"
 	Observe Mode = "observe" // monitor it and change nothing, until `remora cluster manage`
 )
 

@@ -56,7 +56,6 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		p.switchover()
 	}
 	p.planSyncing()
-	p.closeReplicas()
 	return p.guarded()
 }
 
