@@ -58,12 +58,15 @@ func (r records) mustEqual(t *testing.T, before records, when string) {
 		both := maps.Clone(r[kind])
 		maps.Copy(both, before[kind])
 		for name := range both {
-			if r[kind][name] != before[kind][name] {
+			if countdown.ReplaceAllString(r[kind][name], "") != countdown.ReplaceAllString(before[kind][name], "") {
 				t.Errorf("%s, %s of the %s has changed from\n%s\nto\n%s", when, name, kind, before[kind][name], r[kind][name])
 			}
 		}
 	}
 }
+
+// countdown matches the only part of a scheduled operation that is not stored.
+var countdown = regexp.MustCompile(`"starts in [^"]*"`)
 
 // withoutGuarantees removes the field into which the migration translates the durability of a
 // recovery. Each recovery must have it.
