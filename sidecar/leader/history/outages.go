@@ -48,6 +48,7 @@ func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 			o.run = c.Primary.BootID()
 		}
 	case in != nil && hidesLoss(in, &o.open.Intent): // the earlier finding stays
+	case in != nil && in.Code == "" && o.open.Intent.Code != "": // a restarted primary is read-only for a moment
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed

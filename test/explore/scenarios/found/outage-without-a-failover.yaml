@@ -4,6 +4,7 @@ steps:
   - kill db0
   - expect-finding db0 DeadMaster
   - expect-command switchover main | exit code 3 | remora failover main
+  - wait 3s
   - repair db0
   - expect-writes
   - expect-output recovery list | outage | {db0} | no failover | at most
