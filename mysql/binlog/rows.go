@@ -90,11 +90,18 @@ func (d *definitions) define(ctx context.Context, r *rows) (err error) {
 	return nil
 }
 
-// isStored reports whether a column of the event has a value in the table.
-func (r *rows) isStored(n int) bool { return n < len(r.table.columns) && !r.table.columns[n].isVirtual }
+// isStored reports whether a column of the event has a value that does not follow from the others.
+// The applier computes generated columns again, and only stable expressions can be reverted.
+func (r *rows) isStored(n int) bool {
+	if n >= len(r.table.columns) {
+		return false
+	}
+	c := r.table.columns[n]
+	return !c.isGenerated() || c.expression == rowStart || c.expression == rowEnd
+}
 
-// isComplete reports whether the images have all stored columns. MariaDB 11.8 can omit virtual ones
-// also with binlog_row_image=FULL.
+// isComplete reports whether the images have all stored columns. MariaDB 11.8 can omit generated
+// ones also with binlog_row_image=FULL.
 func (r *rows) isComplete() bool {
 	for n := range r.table.columns {
 		isPresent := bitOf(r.event.ColumnBitmap1, n) == 1 && (r.kind != updates || bitOf(r.event.ColumnBitmap2, n) == 1)
