@@ -170,7 +170,7 @@ mysql:
   tls:
     # The mode is `off`, `preferred` (if the server has TLS), `required` (without verification) or
     # `verify`.
-    mode: "off"
+    mode: preferred
     # This PEM file verifies the servers. By default, the authorities of the system do.
     # ca: /etc/remora/ca.pem # Example
     # This PEM file contains the client certificate of Remora's account.
@@ -183,9 +183,11 @@ mysql:
   # mode is `verify`. Otherwise Remora cannot log in after a server has restarted.
   public_keys: ""
   # TLS between a replica and its source is `off`, `on` or `verify`. This applies only to a server
-  # without its own setting, such as an old primary.
+  # without its own setting, such as an old primary. With `off`, it still gets the TLS options of
+  # the replicas.
   replication_tls: "off"
-  # These PEM files are on the database servers, with the same paths on each.
+  # These PEM files are on the database servers, with the same paths on each. They replace those
+  # of the replicas.
   replication_tls_files:
     # This file verifies the source. `replication_tls: verify` requires it.
     ca: ""
@@ -429,6 +431,9 @@ policy:
   # If lag would make a failover stop writes for longer than this, Remora reports
   # FailoverWouldBeSlow. It still fails over.
   max_failover_time: 10s
+  # Each entry accepts one risk that `remora doctor` reports. `clusters.NAME.policy.exceptions`
+  # describes the keys. See docs/internals/guarantees.md#conditions.
+  exceptions: []
   # These rules give properties to single servers. `clusters.NAME.policy.servers` describes their
   # keys.
   servers: []
@@ -461,10 +466,12 @@ policy:
     # A failover waits this long for a server with missing transactions, or for a slow candidate
     # before it tries another one. Writes fail meanwhile.
     wait: 1m
-  # With `async`, a failover can lose transactions that no replica has received. With `semi_sync`,
-  # replicas acknowledge each commit, and Remora refuses a failover that could lose one.
-  durability: async
-  # Under `semi_sync`, this many replicas must acknowledge a commit. MariaDB always uses 1.
+  # With `semi_sync`, replicas acknowledge each commit, and Remora refuses a failover that could
+  # lose one. With `async`, a failover can lose transactions that no replica has received. A cluster
+  # that exists keeps its value if a file omits this key.
+  durability: semi_sync
+  # Under `semi_sync`, this many replicas must acknowledge a commit. MariaDB always uses 1. Remora
+  # raises it if the primary of a new cluster waits for more. It is also kept if a file omits it.
   wait_count: 1
   # These keys apply only with `durability: semi_sync`.
   semi_sync:
@@ -485,6 +492,9 @@ policy:
   # `tolerate` promotes it, although other replicas can then stop or differ. On MySQL, `inject`
   # refuses, and commits empty transactions with the same GTIDs on the primary.
   errant: refuse
+  # A replica that lacks a table of the primary is promoted last, unless the table matches one of
+  # these shell patterns. Clients do not find such a table after a failover.
+  optional_tables: [scratch.*, shop.import_cache] # Example
   # If an old primary returns, `auto` makes it a replica. For that, it reverts only transactions
   # that change no data, or that no client saw succeed. `manual` only sets it read-only. `clone`
   # works like `auto`, but replaces all data of a server that has diverged in any other way, is
@@ -572,7 +582,8 @@ policy:
     after_intermediate: []
 
 # With `observe`, Remora only monitors new clusters until you run `remora cluster manage`. With
-# `manage`, it controls them at once. See docs/operate/configure.md#observe-a-cluster.
+# `manage`, it controls them as soon as they pass the checks of that command. See
+# docs/operate/configure.md#observe-a-cluster.
 mode: manage
 
 # These are the replication clusters by name. A node that joins a fleet does not need them.
@@ -638,6 +649,12 @@ clusters: # Required
         - match: "10.0.1.99:*"
           # The servers are not part of this cluster, and Remora never contacts them.
           ignore: true # Example
+      # These exceptions apply in addition to those of `policy`.
+      exceptions: # Example
+        # This is the code of the condition that is not met.
+        - condition: table_engine # Required
+          # This shell pattern names the table, account, hostgroup, server or node.
+          name: "shop.cache_*" # Required
       hooks:
         before_failover:
           # The hook runs the entry with this name in `commands`.

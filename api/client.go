@@ -190,6 +190,11 @@ func (c *Client) SetWritable(ctx context.Context, cluster string, r WritableRequ
 	return reply, c.call(ctx, SetWritable.at(cluster), r, &reply)
 }
 
+// ConfirmData ends the doubts about a server.
+func (c *Client) ConfirmData(ctx context.Context, cluster string, r ConfirmDataRequest) error {
+	return c.call(ctx, ConfirmData.at(cluster), r, nil)
+}
+
 // Trend returns the lag and the commit time of a cluster in the last hour.
 func (c *Client) Trend(ctx context.Context, cluster string) (reply Trend, err error) {
 	return reply, c.call(ctx, GetTrend.at(cluster), nil, &reply)

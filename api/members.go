@@ -13,11 +13,24 @@ type Config struct {
 	Version uint64 `json:"version"`
 	// Clusters contains the configuration of each cluster by its name.
 	Clusters map[string]policy.Cluster `json:"clusters"`
+	// Defaults are `mode` and `policy` in the file of this node. New clusters inherit them.
+	Defaults *policy.Defaults `json:"defaults,omitempty"`
+}
+
+// Inherited returns the settings of a new cluster. An older sidecar does not send them, and would
+// manage a cluster without checks.
+func (c Config) Inherited() policy.Defaults {
+	if c.Defaults == nil {
+		return policy.Defaults{Mode: policy.Observe, Policy: policy.Default()}
+	}
+	return *c.Defaults
 }
 
 // ConfigRequest changes the configuration of the clusters.
 type ConfigRequest struct {
 	// Clusters are added or replaced. They must contain all settings, also those with default values.
+	// Only the mode, the durability and the wait count can be omitted: a cluster that exists keeps
+	// them, and a new one inherits them.
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
 	// SiteLinks are for the clusters with a paired upstream, by cluster. No answer contains them.
 	SiteLinks map[string]policy.SiteLink `json:"site_links,omitempty"`

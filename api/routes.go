@@ -90,6 +90,8 @@ var (
 		Summary: "Cancel the running recovery", Request: CancelRequest{}, Reply: CancelReply{}})
 	SetWritable = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/set-writable", Role: "operate",
 		Summary: "Make the primary writable", Request: WritableRequest{}, Reply: WritableReply{}})
+	ConfirmData = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/confirm-data", Role: "operate",
+		Summary: "Confirm the data of a doubted server", Request: ConfirmDataRequest{}})
 	GetTrend = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/trend", Role: "read",
 		Summary: "Get the lag and the commit time of the last hour", Reply: Trend{}})
 	ListOperations = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/operations", Role: "read",

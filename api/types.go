@@ -264,6 +264,12 @@ type CancelReply struct {
 	Ends bool `json:"ends"`
 }
 
+// ConfirmDataRequest confirms that the data of a doubted server are correct.
+type ConfirmDataRequest struct {
+	Server topology.Addr `json:"server"`
+	By     string        `json:"by,omitempty"`
+}
+
 // WritableRequest asks to make the read-only primary writable.
 type WritableRequest struct {
 	// AllowDataLoss continues although other servers have, or may have, transactions that it lacks.
@@ -355,10 +361,13 @@ type HookTestRequest struct {
 
 // ManageRequest ends the observe mode of a cluster, or starts it with a release.
 type ManageRequest struct {
-	// Force manages a cluster although `remora doctor` reports an error.
+	// Force manages a cluster although `remora doctor` reports an error, replicas are missing, or the
+	// reader hostgroup has other servers.
 	Force  bool   `json:"force,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
 	By     string `json:"by,omitempty"`
+	// IsAutomatic is true for the leader's own attempts with `mode: manage`.
+	IsAutomatic bool `json:"-"`
 }
 
 // ManageReply describes what the start or the end of the observe mode changes.

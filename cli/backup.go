@@ -50,7 +50,10 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 			return a.done("Saved the ledger to %s.", args[0])
 		}),
 	}
-	var yes bool
+	var (
+		yes  bool
+		keep tokenChoice
+	)
 	recoverFleet := &cobra.Command{
 		Use: "recover", Short: "Use this node to rebuild a fleet that has lost quorum",
 		Long: "Starts a new fleet from this host's copy of the fleet's data (in data_dir).\n" +
@@ -61,13 +64,14 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 				if err != nil {
 					return fmt.Errorf("cannot read the ledger: %w", err)
 				}
-				return a.recoverFleet(c.Context(), node, state, "the log of "+cfg.Node, yes)
+				return a.recoverFleet(c.Context(), node, state, "the log of "+cfg.Node, tokenChoice{all: true}, yes)
 			})
 		},
 	}
 	restore := &cobra.Command{
 		Use: "restore FILE", Short: "Restore a fleet from a backup, starting with this node",
-		Long: "Starts a new fleet on this host from a file created by `remora fleet backup`.\n" +
+		Long: "Starts a new fleet on this host from a file created by `remora fleet backup`. The API\n" +
+			"tokens of the backup stay invalid unless you keep them, because they may have been revoked since.\n" +
 			recoveryHelp, Args: takes("FILE"),
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := readBackup(args[0])
@@ -79,13 +83,15 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 					return exitWith(exitRefused, fmt.Errorf("nothing was restored, because this node's configuration file does "+
 						"not permit the clusters in %s:\n%w", args[0], err))
 				}
-				return a.recoverFleet(c.Context(), node, state, "the backup "+filepath.Base(args[0]), yes)
+				return a.recoverFleet(c.Context(), node, state, "the backup "+filepath.Base(args[0]), keep, yes)
 			})
 		},
 	}
 	for _, c := range []*cobra.Command{recoverFleet, restore} {
 		c.Flags().BoolVarP(&yes, "yes", "y", false, "confirm that the sidecars of all other voters are stopped")
 	}
+	restore.Flags().StringSliceVar(&keep.names, "keep-token", nil, "accept the backup's API token `NAME` again; can be repeated")
+	restore.Flags().BoolVar(&keep.all, "keep-tokens", false, "accept all API tokens of the backup again")
 	return []*cobra.Command{backup, restore, recoverFleet}
 }
 
@@ -107,8 +113,12 @@ func readBackup(file string) (*ledger.State, error) {
 
 // recoverFleet asks for confirmation, and makes this node the first voter of a new fleet.
 func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state *ledger.State, source string,
-	yes bool) error {
+	keep tokenChoice, yes bool) error {
 	const what = "recover the fleet"
+	kept, revoked, err := keep.split(state.Tokens)
+	if err != nil {
+		return err
+	}
 	if state.Fleet == "" {
 		return exitWith(exitRefused, fmt.Errorf("cannot %s: %s contains no fleet data; run `remora fleet recover` on "+
 			"another voter, or restore a valid backup", what,
@@ -132,21 +142,21 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 			if n := len(events); n > 0 {
 				p.say(0, plain, "The last saved event is dated %s. Later changes will be lost.", p.instant(events[n-1].At))
 			}
-			showTokens(p, state)
+			showTokens(p, kept, revoked)
 		})
 		if err := a.confirm(what, "Are the sidecars of all other voters stopped? Type \"stopped\" to continue: ",
 			"stopped"); err != nil {
 			return err
 		}
 	}
-	fleet, old, err := node.Recover(state, source, a.user())
+	fleet, old, err := node.Recover(state, source, a.user(), revoked)
 	if err != nil {
 		return fmt.Errorf("cannot %s: %w", what, err)
 	}
-	names := append([]string{}, xslices.Map(state.Tokens, func(t ledger.Token) string { return t.Name })...)
-	return a.give(map[string]any{"fleet": fleet, "old_log": old, "tokens": names}, func(p *page) {
+	names := append([]string{}, xslices.Map(kept, func(t ledger.Token) string { return t.Name })...)
+	return a.give(map[string]any{"fleet": fleet, "old_log": old, "tokens": names, "revoked_tokens": revoked}, func(p *page) {
 		p.say(0, good, "Created fleet %s from %s. The previous Raft log is in %s.", fleet, source, old)
-		showTokens(p, state)
+		showTokens(p, kept, revoked)
 		if a.getenv(config.PodVariable) != "" {
 			p.say(0, plain, "Continue with docs/start/kubernetes.md#recover-a-fleet.")
 			return
@@ -159,23 +169,4 @@ func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state
 		p.say(2, plain, "3. Check the primaries with `remora status`, then run `remora resume --all`.")
 		p.say(2, plain, "4. Add voters until there are three again. See docs/on-call/emergency.md#recover-a-fleet.")
 	})
-}
-
-// showTokens lists the API tokens that become valid with a ledger.
-func showTokens(p *page, state *ledger.State) {
-	if len(state.Tokens) == 0 {
-		p.say(0, plain, "The saved fleet data contains no API tokens.")
-		return
-	}
-	p.say(0, plain, "The new fleet accepts these API tokens, even if they were revoked later. Revoke those that you "+
-		"do not want with `remora token revoke NAME`:")
-	t := &table{head: []string{"NAME", "ROLE", "CREATED", "EXPIRES"}}
-	for _, token := range state.Tokens {
-		expires := "never"
-		if !token.Expires.IsZero() {
-			expires = p.instant(token.Expires)
-		}
-		t.add(clean(token.Name), clean(token.Role), p.instant(token.Created), expires)
-	}
-	p.table(2, t)
 }

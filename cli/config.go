@@ -72,6 +72,9 @@ func (a *app) applyCommand() *cobra.Command {
 		Long: `Updates the fleet's clusters and policies from a file. All changes take effect together, without
 a restart. If the fleet already matches the file, nothing changes and the exit code is 0.
 
+A cluster keeps its durability and its wait count if the file omits them. A new cluster must pass
+the checks of ` + "`remora cluster manage`" + ` before Remora manages it.
+
 Clusters that are not in the file are kept unless you add --prune. This command does not apply
 local settings such as passwords and the ` + "`commands`" + ` section; see ` + "`remora config reload`" + `.`,
 		Example: `  remora config apply clusters.yaml --dry-run
@@ -112,15 +115,15 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 	if file == "" {
 		return nil, api.Config{}, errNoConfig
 	}
-	clusters, err := config.LoadClusters(file)
-	if err == nil && len(clusters) == 0 {
+	loaded, err := config.LoadClusters(file)
+	if err == nil && len(loaded.Written) == 0 {
 		err = fmt.Errorf("%s defines no clusters; to print the fleet's clusters, run `remora config export`", file)
 	}
 	if err != nil {
 		return nil, api.Config{}, err
 	}
 	current, err := f.ask("read the fleet's configuration").Config(ctx)
-	return policy.KeepPairings(current.Clusters, clusters), current, err
+	return loaded.For(current.Clusters, new(current.Inherited())), current, err
 }
 
 // modeWarnings names the clusters whose mode differs, because applying a file does not change it.
@@ -161,7 +164,22 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 		heading = fmt.Sprintf("Nothing was changed. These changes would be applied to version %d of the "+
 			"configuration:", reply.Version)
 	}
-	return a.give(reply, func(p *page) { viewDifferences(p, reply, heading) })
+	return a.give(reply, func(p *page) {
+		viewDifferences(p, reply, heading)
+		for _, d := range reply.Changes {
+			if d.Action == policy.Add && !r.DryRun {
+				viewNewCluster(p, d.Cluster, r.Clusters[d.Cluster])
+			}
+		}
+	})
+}
+
+func viewNewCluster(p *page, name string, spec policy.Cluster) {
+	next := fmt.Sprintf("Remora only observes it until you run `remora cluster manage %s`", name)
+	if spec.Mode == policy.Manage {
+		next = fmt.Sprintf("Remora manages it when it passes the checks; see `remora status %s`", name)
+	}
+	p.say(0, plain, "Cluster %s has the durability %s. %s.", name, spec.Policy.Durability, next)
 }
 
 func viewDifferences(p *page, reply api.ConfigReply, heading string) {
@@ -242,17 +260,18 @@ func (a *app) clusterCommand() *cobra.Command {
 func (a *app) addClusterCommand() *cobra.Command {
 	var r api.ConfigRequest
 	var seeds []string
-	var like string
+	var like, durability string
 	var observe bool
-	spec := policy.Cluster{Mode: policy.Manage, Policy: policy.Default()}
+	var spec policy.Cluster
 	c := &cobra.Command{
 		Use:   "add CLUSTER --seed HOST:PORT [--writer-hostgroup ID --reader-hostgroup ID]",
 		Short: "Add a cluster to the fleet",
 		Long: `Adds a cluster to the fleet. Before you run this command, create Remora's accounts on the
-primary. Without --observe, Remora starts managing the cluster immediately.
+primary. The cluster inherits the fleet's mode and policy, or another cluster's policy if you
+specify --like. To use a custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.
 
-The cluster uses the default policy, or another cluster's policy if you specify --like. To use a
-custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.`,
+In the mode manage, Remora manages the cluster as soon as it passes the checks of
+` + "`remora cluster manage`" + `. Until then it only observes the cluster, and the status says why.`,
 		Example:               "  remora cluster add shop --seed db4:3306 --writer-hostgroup 30 --reader-hostgroup 40 --like main",
 		DisableFlagsInUseLine: true, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -265,6 +284,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 			}
 			current, err := f.ask("read the fleet's configuration").Config(ctx)
 			_, exists := current.Clusters[args[0]]
+			spec.Mode, spec.Policy = current.Inherited().Mode, current.Inherited().Policy
 			switch model, hasModel := current.Clusters[like]; {
 			case err != nil:
 				return err
@@ -279,6 +299,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 			if observe {
 				spec.Mode = policy.Observe
 			}
+			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
 			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
 			return a.configure(ctx, f, r, true, nil)
 		}),
@@ -289,6 +310,7 @@ custom policy, define the cluster in a file and run ` + "`remora config apply`" 
 	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
 	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
 	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
+	fl.StringVar(&durability, "durability", "", "`MODE` semi_sync or async, instead of the inherited one")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration, without a login to the seeds and without adding the cluster")
 	_ = c.MarkFlagRequired("seed") // the flag exists

@@ -191,8 +191,8 @@ func rolledBack() model.Recovery {
 func hooked() model.Recovery {
 	r := switchedOver()
 	r.Hooks = []model.HookResult{
-		{Hook: policy.BeforeSwitchover, Number: 1, Command: "may-switch main a", Started: at(-500), Took: ms(400), Node: "r1", Output: "asked\n\x1b[2Jyes"},
-		{Hook: policy.AfterSwitchover, Number: 1, Command: "page 'a -> b'", Started: at(210), Took: ms(90), Node: "r1", Exit: 7, Output: "no such pager", Error: "it exited with code 7"},
+		{Hook: policy.BeforeSwitchover, Number: 1, Command: "commands.may-switch", Started: at(-500), Took: ms(400), Node: "r1", Output: "asked\n\x1b[2Jyes"},
+		{Hook: policy.AfterSwitchover, Number: 1, Command: "commands.page", Started: at(210), Took: ms(90), Node: "r1", Exit: 7, Output: "no such pager", Error: "it exited with code 7"},
 	}
 	r.PendingHooks = policy.AfterSwitchover
 	return r
@@ -206,7 +206,7 @@ func stopped() model.Recovery {
 	r.WritesHeldAt, r.WritesOpenedAt = time.Time{}, time.Time{}
 	r.Intent.Epoch = 0
 	r.Error = `hook before_failover 1 failed on r1: it exited with code 3; it said "not now"`
-	r.Hooks = []model.HookResult{{Hook: policy.BeforeFailover, Number: 1, Command: "may-fail-over main",
+	r.Hooks = []model.HookResult{{Hook: policy.BeforeFailover, Number: 1, Command: "commands.may-fail-over",
 		Started: at(10), Took: ms(400), Node: "r1", Exit: 3, Output: "not now", Error: "it exited with code 3"}}
 	return r
 }

@@ -202,7 +202,11 @@ func viewHookResults(p *page, r *model.Recovery) {
 		}
 		p.row(2, fmt.Sprintf("%s %d:", h.Hook, h.Number), result,
 			cell{fmt.Sprintf("(%s on %s, at %s)", phrase.Duration(h.Took.D()), h.Node, p.instant(h.Started)), dim})
-		p.say(4, dim, "$ %s", h.Command)
+		if h.Command == "" {
+			p.say(4, dim, "Its output is shown to the role operate.")
+			continue
+		}
+		p.say(4, dim, "%s", h.Command)
 		if h.Output == "" {
 			continue
 		}

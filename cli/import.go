@@ -22,7 +22,7 @@ func (a *app) importCommand() *cobra.Command {
 		Long: `Writes a Remora configuration file, and lists each orchestrator setting as converted, unnecessary
 or unsupported. All clusters start in observe mode, so Remora can run alongside orchestrator.
 The command logs in to each cluster with orchestrator's account, as ` + "`remora init`" + ` does, to find
-its servers and its durability. It changes nothing there.
+its servers. It changes nothing there.
 
 The output shows where to put the passwords. It also lists the hooks that will not run. See
 docs/start/from-orchestrator.md.`,

@@ -79,7 +79,7 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		"`PATTERN`")
 	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
 	fl.StringVar(&o.durability, "durability", "", "`MODE` semi_sync loses no acknowledged transaction, and async never "+
-		"waits for a replica (default: ask; in a script, what the cluster uses now)")
+		"waits for a replica (default: ask; in a script, semi_sync)")
 	fl.StringVar(&o.rejoin, "rejoin", "", "`MODE` clone lets Remora delete the data of a server that cannot replicate "+
 		"again, and copy another one; auto leaves that to you (default: ask on MySQL; in a script, auto)")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
@@ -93,7 +93,7 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 		fl.Lookup(name).DefValue = "0" // the help shows no default
 	}
 	o.placeFlags(c)
-	c.AddCommand(a.initExportCommand(), a.initJoinCommand(), a.initContainerCommand())
+	c.AddCommand(a.initAccountsCommand(), a.initExportCommand(), a.initJoinCommand(), a.initContainerCommand())
 	return c
 }
 
@@ -175,14 +175,14 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 		"%s?", fleet.Accounts.User, fleet.Accounts.ReplicationUser, primary, sqlFile)) {
 		if err = found.CreateAccounts(ctx, fleet.Accounts); err != nil {
 			err = fmt.Errorf("cannot create the accounts on %s: %w\n"+
-				"all files were written; run the remaining statements in %s manually", primary, err, sqlFile)
+				"all files were written; run the remaining statements of `%s` manually", primary, err, o.accountsCommand())
 		}
 		res.AccountsCreated = err == nil
 	}
 	if !res.AccountsCreated {
-		res.Next = []initStep{{fmt.Sprintf("Create the accounts by running %s on primary %s. Never run this file "+
-			"on a replica.", sqlFile,
-			primary), nil}}
+		res.Next = []initStep{{fmt.Sprintf("Create the accounts on primary %s, never on a replica.", primary),
+			[]string{fmt.Sprintf("%s | mysql --host %s --port %d --user %s --password", o.accountsCommand(), primary.Host(),
+				primary.Port(), o.user)}}}
 	}
 	res.Next = append(res.Next, o.nextSteps(fleet.Nodes)...)
 	if found.ChosenRejoin == "" && found.WhyNoClone() == "" {

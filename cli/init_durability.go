@@ -14,23 +14,26 @@ const durabilityChoices = `What may a failover lose?
              replica, and writes stop if no replica is left. A failover needs two working replicas.
   async      The newest commits. Commits wait for nothing, and one replica is enough.`
 
-// askForDurability returns the flag, or else the answer. A script without the flag gets "", so that
-// it never makes commits wait by accident.
+// askForDurability returns the flag, or else the answer. Only a person chooses async.
 func (a *app) askForDurability(ctx context.Context, flag string, found *setup.Cluster) (string, error) {
-	switch {
+	const preset = "semi_sync"
+	switch tooFew := checkDurability(preset, found); {
 	case flag != "":
 		return flag, checkDurability(flag, found)
+	case !a.interactive && tooFew != nil:
+		a.warn("Remora will not manage the cluster yet: %v", tooFew)
+		return preset, nil
 	case !a.interactive:
-		return "", nil
+		return preset, nil
+	case tooFew != nil:
+		_, _ = fmt.Fprintf(a.err, "%s\nWith %s, only async permits a failover.\n", durabilityChoices,
+			phrase.Count(found.WorkingReplicas(), "working replica"))
+	default:
+		_, _ = fmt.Fprintf(a.err, "%s\nWith %s, we recommend %s.\n", durabilityChoices,
+			phrase.Count(found.WorkingReplicas(), "working replica"), preset)
 	}
-	recommended := "semi_sync"
-	if checkDurability(recommended, found) != nil {
-		recommended = "async"
-	}
-	_, _ = fmt.Fprintf(a.err, "%s\nWith %s, we recommend %s.\n", durabilityChoices,
-		phrase.Count(found.WorkingReplicas(), "working replica"), recommended)
 	for {
-		answer, err := a.askFor(ctx, "durability", "Durability", recommended)
+		answer, err := a.askFor(ctx, "durability", "Durability", preset)
 		if err != nil {
 			return "", err
 		}

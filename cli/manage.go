@@ -19,7 +19,11 @@ func (a *app) manageCommand() *cobra.Command {
 		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that is in observe mode",
 		Long: `Switches a cluster from observe mode to manage mode, in which Remora handles routing and failover.
 Before you run this command, stop the tool that currently manages the cluster. Remora takes over
-only if every proxy already sends writes to the primary, and if the doctor reports no error.
+only if no proxy uses the hostgroups for other servers, if the cluster has enough replicas for its
+durability, and if the doctor reports no error.
+
+For a cluster that an earlier release began to manage, the command lets Remora keep the syncing of
+the servers after each restart.
 
 With --dry-run, the command shows what Remora would change in each proxy and on each server.`,
 		Example: `  remora cluster manage main --dry-run
@@ -35,7 +39,8 @@ With --dry-run, the command shows what Remora would change in each proxy and on 
 				exitIf(len(reply.Refusals) > 0, exitRefused))
 		}),
 	}
-	c.Flags().BoolVar(&r.Force, "force", false, "continue although the doctor reports an error")
+	c.Flags().BoolVar(&r.Force, "force", false, "continue although the doctor reports an error, replicas are missing, or "+
+		"the reader hostgroup has other servers")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
 	return c
 }

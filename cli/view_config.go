@@ -180,6 +180,9 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 	fact(p, "durability", "%s", durability(po))
 	fact(p, "candidates", "maximum lag %s; if all candidates are lagging: %s%s; errant transactions: %s", po.Lag.Max,
 		po.Lag.IfAllLagging, phrase.When(po.Lag.IfAllLagging == policy.WhenAllWait, " for %s", po.Lag.Wait), po.Errant)
+	if len(po.OptionalTables) > 0 {
+		fact(p, "tables", "replicas may lack %s", phrase.List(po.OptionalTables))
+	}
 	fact(p, "crossing", "data center: %s, region: %s", po.DataCenter.Cross, po.DataCenter.CrossRegion)
 	fact(p, "rejoin", "%s", po.Rejoin)
 	fact(p, "switchover", "pauses writes for up to %s; allows the candidate to lag by up to %s; "+
@@ -187,6 +190,9 @@ func viewClusterConfig(p *page, name string, c config.Cluster) {
 		po.Switchover.Timeout, po.Switchover.MaxLag, po.Switchover.GracePeriod)
 	fact(p, "readers", "maximum lag %s; reads on the primary: %s", po.Readers.MaxLag, po.Readers.Writer)
 	fact(p, "hooks", "%s", hookCounts(&po.Hooks))
+	for _, x := range po.Exceptions {
+		fact(p, "exception", "%s: %s", x.Condition, x.Name)
+	}
 	if len(po.Servers) > 0 {
 		t := &table{head: []string{"SERVERS", "PROMOTION", "DATA CENTER", "REGION", "WEIGHT", "IGNORED"}}
 		for _, r := range po.Servers {

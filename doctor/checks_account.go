@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 )
@@ -49,6 +50,10 @@ var accountChecks = []Check{
 				}
 			}
 		}),
+	},
+	{
+		Name: condition.PrivilegedAccount,
+		look: unmet(condition.PrivilegedAccount, adviseRevoke),
 	},
 	{
 		Name: "execute_privilege",
@@ -150,7 +155,7 @@ var accountChecks = []Check{
 			servers(func(c *Cluster, s *Server, add adder) {
 				if c.Want.TLS == "preferred" && s.Cipher == "" {
 					add(diagnostics.Hint, "Set ssl_cert and ssl_key in the server's option file.",
-						"Remora's connection is not encrypted, because the server does not offer TLS")
+						"Remora's connection is not encrypted, because the server does not offer TLS that this login can use")
 				}
 				for _, ch := range s.Channels {
 					replicationTLS(c, s, ch, add)
@@ -217,23 +222,19 @@ func (h *hit) grant(c *Cluster, s *Server, use Use) {
 	}, s.Account.Grant[use]...)
 }
 
-// replicationTLS compares the encryption of a channel with that of a returning old primary, because
-// a promotion removes these settings.
+// replicationTLS compares the encryption of a channel with the configuration. An old primary gets
+// the options of the replicas, unless files are configured.
 func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
-	want, advice := c.Want, adviceToMatchTLS(c, s, ch)
+	const advice = "In Remora's configuration, remove `mysql.replication_tls_files`, and set `mysql.replication_tls` to `on`."
+	want := c.Want
+	isReplaced := ch.TLS && want.Files != ChannelFiles{}
 	switch {
 	case want.ReplicationTLS && !ch.TLS:
 		add(diagnostics.Warning, "", "%sthis server replicates without TLS, but mysql.replication_tls requires "+
 			"TLS", of(ch.Name)).
 			change(s, "SSL", "1", ch.Name)
-		return
-	case !want.ReplicationTLS && ch.TLS:
-		add(diagnostics.Warning, advice,
-			"%sthis server replicates with TLS, but an old primary would rejoin without TLS because mysql.replication_tls is "+
-				"off",
-			of(ch.Name))
-	case ch.TLS && ch.Files != want.Files:
-		add(diagnostics.Warning, advice,
+	case isReplaced && ch.Files != want.Files:
+		add(diagnostics.Warning, "Give the replica these files, or change `mysql.replication_tls_files`.",
 			"%sthis server replicates with the TLS files %s, but an old primary would rejoin with %s, the value of "+
 				"mysql.replication_tls_files", of(ch.Name),
 			ch.Files, want.Files)
@@ -241,29 +242,8 @@ func replicationTLS(c *Cluster, s *Server, ch Channel, add adder) {
 		add(diagnostics.Warning, "", "%sthis server does not verify its source's certificate, but "+
 			"mysql.replication_tls is set to `verify`", of(ch.Name)).
 			change(s, "SSL_VERIFY_SERVER_CERT", "1", ch.Name)
-	case ch.TLS && !want.Verify && ch.Verifies && !s.mariadb(): // MariaDB may do that by itself
-		add(diagnostics.Warning, advice,
-			"%sthis server verifies its source's certificate, but an old primary would rejoin without verification "+
-				"because mysql.replication_tls is set to `on` instead of `verify`",
-			of(ch.Name))
+	case isReplaced && ch.HasOtherTLS:
+		add(diagnostics.Hint, advice, "%sthis server replicates with additional TLS options, but an old primary would get "+
+			"only those of mysql.replication_tls_files", of(ch.Name))
 	}
-	if len(ch.OtherTLS) > 0 {
-		add(diagnostics.Hint, "When an old primary rejoins as a replica, set these options on it manually.",
-			"%sthis server replicates with additional TLS options (%s), but an old primary would rejoin without them",
-			of(ch.Name), strings.Join(ch.OtherTLS, ", "))
-	}
-}
-
-// adviceToMatchTLS names the settings with which an old primary would rejoin like a channel.
-func adviceToMatchTLS(c *Cluster, s *Server, ch Channel) string {
-	advice := "In Remora's configuration, set `mysql.replication_tls` to `on`"
-	if ch.Verifies && (ch.Files.CA != "" || !s.mariadb()) {
-		advice = "In Remora's configuration, set `mysql.replication_tls` to `verify`"
-	}
-	if ch.Files != (ChannelFiles{}) {
-		advice += " and `mysql.replication_tls_files` to `" + ch.Files.String() + "`"
-	} else if c.Want.Files != ch.Files {
-		advice += ", and remove `mysql.replication_tls_files`"
-	}
-	return advice + "."
 }

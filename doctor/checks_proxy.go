@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -73,7 +74,7 @@ var proxyChecks = []Check{
 		},
 	},
 	{
-		Name: "proxy_conflict", Fixable: true,
+		Name: condition.ProxyConflict, Fixable: true,
 		look: both(proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, claim := range p.HostgroupRules {
 				for _, c := range f.Clusters {
@@ -93,7 +94,7 @@ var proxyChecks = []Check{
 		})),
 	},
 	{
-		Name: checkKills, Fixable: true, RisksData: true,
+		Name: checkKills, Fixable: true,
 		look: proxies(func(f *Facts, n *Node, _ *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
 				if w := c.writer(); c.Policy.Durability == policy.SemiSync && (w == nil || w.mariadb()) {
@@ -126,17 +127,15 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: checkRetries, Fixable: true, RisksData: true,
-		look: proxies(func(f *Facts, n *Node, p *Proxy, add proxyAdder) {
+		Name: checkRetries, Fixable: true,
+		look: proxies(func(_ *Facts, n *Node, _ *Proxy, add proxyAdder) {
 			require(n, "", model.Setting{Name: varQueryRetries, Value: "0"}, add)
-			for _, c := range f.Clusters {
-				if id, exists := p.RetryingRules[c.WriterGroup]; exists {
-					add(diagnostics.Error, c.Name, "Remove `retries` from the rule. To keep them for reads, give the rule "+
-						"the reader hostgroup as its destination, and `apply = 1`.",
-						"query rule %d sets `retries`, and can reach writer hostgroup %d", id, c.WriterGroup)
-				}
-			}
 		}),
+	},
+	{
+		Name: condition.ProxyRetryRule,
+		look: unmet(condition.ProxyRetryRule, saying("Remove `retries` from the rule. To keep them for reads, give the rule "+
+			"the reader hostgroup as its destination, and `apply = 1`.")),
 	},
 	{
 		Name: "proxy_insert_ids",
@@ -226,13 +225,13 @@ var proxyChecks = []Check{
 					continue
 				}
 				switch {
-				case p.Memory[name] != have:
+				case !diagnostics.MeansProxyValue(name, p.Memory[name], have):
 					add(diagnostics.Warning, "",
 						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+
 							class+" VARIABLES TO RUNTIME`.",
 						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
-				case p.Disk != nil && p.Disk[name] != have:
+				case p.Disk != nil && !diagnostics.MeansProxyValue(name, p.Disk[name], have):
 					add(diagnostics.Warning, "", "", "%s is %s at runtime but %s on disk", name, have, orWord(p.Disk[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
 				}
@@ -288,27 +287,24 @@ var proxyChecks = []Check{
 		}),
 	},
 	{
-		Name: "proxy_other_hostgroup", RisksData: true,
-		look: proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+		Name: condition.OtherHostgroup,
+		look: both(unmet(condition.OtherHostgroup, adviseWriterGroup), proxies(func(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			for _, c := range f.Clusters {
-				if w := c.writer(); w != nil {
-					for _, group := range p.Servers[w.Addr] {
-						if group != c.WriterGroup && group != c.ReaderGroup {
-							add(severityOfUnmanaged(p, group), c.Name, fmt.Sprintf("Route this hostgroup's clients to the "+
-								"writer hostgroup %d.", c.WriterGroup),
-								"hostgroup %d contains the primary %s, but Remora does not update this hostgroup during a failover", group, w.Addr)
-						}
+				for _, group := range p.Servers[c.Writer] {
+					if !c.owns(group) && !p.isDefault(group) {
+						adviseWriterGroup(&c, nil, model.Risk{}, add(diagnostics.Warning, c.Name, "", "hostgroup %d contains the "+
+							"primary %s, but Remora does not update this hostgroup during a failover", group, c.Writer))
 					}
 				}
 			}
-		}),
+		})),
 	},
 }
 
 // The checks of the variables that `remora cluster manage` sets.
 const (
-	checkKills   = "proxy_kills"
-	checkRetries = "proxy_query_retries"
+	checkKills   = condition.ProxyKills
+	checkRetries = condition.ProxyRetries
 )
 
 // require reports a variable that has another value at runtime, or would get one at the next LOAD
@@ -320,11 +316,12 @@ func require(n *Node, cluster string, want model.Setting, add proxyAdder) {
 		words  string
 	}{{p.Runtime, ""}, {p.Memory, " in memory"}, {p.Disk, " on disk"}} {
 		have, isKnown := layer.values[want.Name]
-		if !isKnown || have == want.Value {
+		if !isKnown || diagnostics.MeansProxyValue(want.Name, have, want.Value) {
 			continue
 		}
 		h := add(diagnostics.Error, cluster, "This affects all hostgroups, and also reads.", "%s is %s%s", want.Name, have,
 			layer.words)
+		h.isRisk = true
 		if p.WhyNoLoad != "" {
 			h.advice.Precondition = phrase.Sentence("Remora does not set it, because " + p.WhyNoLoad)
 			h.setProxy(want.Name, want.Value)
@@ -335,15 +332,6 @@ func require(n *Node, cluster string, want model.Setting, add proxyAdder) {
 	}
 }
 
-// severityOfUnmanaged rates a hostgroup that nothing fences. The default hostgroup of a user gets
-// writes.
-func severityOfUnmanaged(p *Proxy, group int) diagnostics.Severity {
-	if slices.ContainsFunc(p.Users, func(u User) bool { return u.Group == group }) {
-		return diagnostics.Error
-	}
-	return diagnostics.Warning
-}
-
 type proxyAdder = func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit
 
 // proxies returns a check that calls look for every readable proxy.
@@ -352,7 +340,7 @@ func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts, *hits) {
 		f := new(*all)
 		f.Clusters = xslices.Filter(f.Clusters, func(c Cluster) bool { return c.WriterGroup+c.ReaderGroup > 0 })
 		for _, n := range f.Nodes {
-			if n.Error == "" && n.Proxy != nil && n.Proxy.Error == "" {
+			if n.hasProxy() {
 				look(f, &n, n.Proxy, func(severity diagnostics.Severity, cluster, advice, format string, args ...any) *hit {
 					return found.at(cluster, proxyOf(n))(severity, advice, format, args...)
 				})

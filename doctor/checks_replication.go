@@ -3,10 +3,10 @@ package doctor
 import (
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -151,16 +151,13 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "channel_failover", RisksData: true,
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			for _, ch := range s.Channels {
-				if ch.AutoFailover {
-					add(diagnostics.Error, "", "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
-						of(ch.Name)).
-						change(s, autoFailover, "0", ch.Name)
-				}
-			}
-		}),
+		Name: condition.ChannelFailover,
+		look: unmet(condition.ChannelFailover, adviseFixedSource),
+	},
+	{
+		Name: condition.Acknowledger,
+		look: unmet(condition.Acknowledger, saying("Stop that program, or let it read the binary log without semi-sync. If "+
+			"it is a replica of this cluster, add it with `remora server add`.")),
 	},
 	{
 		Name: "channel_heartbeat",
@@ -213,36 +210,17 @@ var replicationChecks = []Check{
 		look: servers(checkAppliers),
 	},
 	{
-		Name: "relay_log", RisksData: true,
-		look: servers(func(c *Cluster, s *Server, add adder) {
-			recovers, known := s.Variables["relay_log_recovery"]
-			if !known || s.mariadb() {
-				return
-			}
-			switch {
-			case c.Policy.Durability == policy.SemiSync && !off(recovers):
-				add(diagnostics.Error, "Set `relay_log_recovery = OFF` in the server's option file. Remora repairs a "+
-					"damaged relay log automatically.",
-					"relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged but not applied")
-			case c.Policy.Durability != policy.SemiSync && s.is.IsReplica() && !s.is.Channel().GTID && off(recovers):
-				h := add(diagnostics.Error, "Set `relay_log_recovery = ON` in the server's option file.",
-					"relay_log_recovery is OFF, and this replica does not use GTIDs")
-				h.why = "Without GTIDs, a replica may apply transactions twice after a crash."
-			}
-		}),
+		Name: condition.RelayLog,
+		look: both(unmet(condition.RelayLog, saying("Set `relay_log_recovery = OFF` in the server's option file, and restart "+
+			"the server. Remora repairs a damaged relay log automatically.")), servers(relayLogWithoutGTID)),
 	},
 	{
-		Name: "skipped_errors", RisksData: true,
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if name, v, ok := s.either("replica_skip_errors", "slave_skip_errors"); ok && !off(v) {
-				add(diagnostics.Error, "Remove "+name+" from the option file and restart the server. Then compare the server's "+
-					"data with the primary's.", "%s is %s", name, v)
-			}
-			if name, v, ok := s.either("replica_exec_mode", "slave_exec_mode"); ok && strings.EqualFold(v, "IDEMPOTENT") {
-				add(diagnostics.Error, "", "%s is IDEMPOTENT, which suppresses duplicate-key and row-not-found errors", name).
-					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL "+name+" = 'STRICT'")
-			}
-		}),
+		Name: condition.Doubted,
+		look: unmet(condition.Doubted, adviseConfirmation),
+	},
+	{
+		Name: condition.SkippedErrors,
+		look: unmet(condition.SkippedErrors, adviseStrictApplier),
 	},
 	{
 		Name: "replica_start",
@@ -256,19 +234,8 @@ var replicationChecks = []Check{
 		}),
 	},
 	{
-		Name: "semi_sync_at_start", RisksData: true,
-		look: servers(func(c *Cluster, s *Server, add adder) {
-			name, value, ok := s.either("rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled")
-			origin, persisted := strings.ToUpper(s.Origins[name]), s.Persisted[name]
-			isManaged := c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage
-			isPersisted := persisted != "" && !off(persisted)
-			isInOptionFile := !off(value) && origin != "" && origin != "SQL" && origin != "DYNAMIC"
-			if ok && isManaged && (isPersisted || isInOptionFile) {
-				add(diagnostics.Error, "Remove "+name+" from the option file, and from the persisted variables. Remora "+
-					"enables it after each start.", "%s is ON at startup, so this server acknowledges commits before "+
-					"Remora has checked its source", name)
-			}
-		}),
+		Name: condition.SemiSyncAtStart,
+		look: unmet(condition.SemiSyncAtStart, adviseSemiSyncAtStart),
 	},
 	{
 		Name: "semi_sync_plugin",
@@ -287,6 +254,18 @@ var replicationChecks = []Check{
 			}
 		}),
 	},
+}
+
+func relayLogWithoutGTID(c *Cluster, s *Server, add adder) {
+	recovers, known := s.Variables["relay_log_recovery"]
+	if !known || s.mariadb() || c.Policy.Durability == policy.SemiSync {
+		return
+	}
+	if s.is.IsReplica() && !s.is.Channel().GTID && off(recovers) {
+		h := add(diagnostics.Error, "Set `relay_log_recovery = ON` in the server's option file.",
+			"relay_log_recovery is OFF, and this replica does not use GTIDs")
+		h.why = "Without GTIDs, a replica may apply transactions twice after a crash."
+	}
 }
 
 // of returns the name of a channel for a sentence; empty for the default channel.

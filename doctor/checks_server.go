@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -28,6 +29,8 @@ const (
 	newestProxySQL = "3.0"
 )
 
+const useLogFiles = "Remove binlog_storage_engine from the option file, and restart the server."
+
 const tryUntested = "Try a switchover and a failover with this version in a test cluster, or upgrade Remora."
 
 // serverChecks are the checks of single servers, and of differences between servers.
@@ -41,36 +44,30 @@ var serverChecks = []Check{
 		look: asInStatus(checkGroupMember),
 	},
 	{
-		Name: "binary_log",
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if !s.is.LogBin {
-				add(diagnostics.Error, "Enable log_bin in the option file and restart the server.", "log_bin is off")
-			} else if !s.is.LogsReplicated {
-				add(diagnostics.Error, "Set `"+s.spelled("log_slave_updates", "log_replica_updates")+" = ON` in the "+
-					"option file and restart the server.", "this server does not write "+
-					"replicated transactions to its binary log")
-			}
-		}),
+		Name: condition.BinaryLog,
+		look: unmet(condition.BinaryLog, adviseBinaryLog),
 	},
 	{
-		Name: "binlog_format", RisksData: true,
-		look: servers(func(_ *Cluster, s *Server, add adder) {
-			if f := s.is.BinlogFormat; s.is.LogBin && f != "" && f != "ROW" {
-				severity := diagnostics.Warning
-				if f == "STATEMENT" { // MIXED logs the rows of a statement that is not deterministic
-					severity = diagnostics.Error
-				}
-				add(severity, "The change affects only new sessions. Also set `binlog_format = ROW` in the "+
-					"server's option file.",
-					"binlog_format is %s", f).
-					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
+		Name: condition.BinlogFilters,
+		look: unmet(condition.BinlogFilters,
+			saying("Remove binlog_do_db and binlog_ignore_db from the option file, and restart the server.")),
+	},
+	{
+		Name: condition.TableEngine,
+		look: unmet(condition.TableEngine, adviseInnoDB),
+	},
+	{
+		Name: condition.BinlogFormat,
+		look: both(unmet(condition.BinlogFormat, adviseRows), servers(func(c *Cluster, s *Server, add adder) {
+			if s.is.LogBin && s.is.BinlogFormat == "MIXED" {
+				adviseRows(c, s, model.Risk{}, add(diagnostics.Warning, "", "binlog_format is MIXED"))
 			}
 			if v, ok := s.Variables["binlog_row_image"]; ok && v != "FULL" {
 				add(diagnostics.Hint, "Also set `binlog_row_image = FULL` in the server's option file.",
 					"binlog_row_image is %s, but `remora server rejoin --discard` requires FULL", v).
 					run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_row_image = 'FULL'")
 			}
-		}),
+		})),
 	},
 	{
 		Name: "host_blocking",
@@ -89,8 +86,8 @@ var serverChecks = []Check{
 		look: reportHost,
 	},
 	{
-		Name: "read_only_at_boot", Fixable: true, RisksData: true,
-		look: servers(readOnlyAtBoot),
+		Name: condition.ReadOnlyAtBoot, Fixable: true,
+		look: both(unmet(condition.ReadOnlyAtBoot, adviseReadOnly), servers(persistedReadOnly)),
 	},
 	{
 		Name: "super_read_only", Fixable: true,
@@ -123,8 +120,8 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "durability", Fixable: true, RisksData: true,
-		look: servers(durability),
+		Name: condition.Durability, Fixable: true,
+		look: unmet(condition.Durability, adviseSyncing),
 	},
 	{
 		Name: "event_scheduler",
@@ -166,18 +163,12 @@ var serverChecks = []Check{
 		}),
 	},
 	{
-		Name: "binlog_engine", RisksData: true,
-		look: servers(func(c *Cluster, s *Server, add adder) {
-			if !strings.EqualFold(s.Variables["binlog_storage_engine"], "innodb") {
-				return
+		Name: condition.BinlogEngine,
+		look: both(unmet(condition.BinlogEngine, saying(useLogFiles)), servers(func(c *Cluster, s *Server, add adder) {
+			if strings.EqualFold(s.Variables["binlog_storage_engine"], "innodb") && c.Policy.Durability != policy.SemiSync {
+				add(diagnostics.Warning, useLogFiles, "this server keeps its binary log in InnoDB, which Remora is not tested with")
 			}
-			const advice = "Remove binlog_storage_engine from the option file, and restart the server."
-			if c.Policy.Durability == policy.SemiSync {
-				add(diagnostics.Error, advice, "this server keeps its binary log in InnoDB, which does not support semi-sync")
-				return
-			}
-			add(diagnostics.Warning, advice, "this server keeps its binary log in InnoDB, which Remora is not tested with")
-		}),
+		})),
 	},
 	{
 		Name: "clone",
@@ -264,19 +255,15 @@ func reportHost(f *Facts, found *hits) {
 	})(f, found)
 }
 
-// readOnlyAtBoot checks where the value of read_only comes from. If a statement has set it since
-// the start of the server, it is lost at the next start.
-func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
+// persistedReadOnly reports a primary whose read_only is persisted as ON.
+func persistedReadOnly(c *Cluster, s *Server, add adder) {
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, persisted := s.Persisted[name]
 		reset := model.Setting{Method: model.ResetPersist, Name: name}.Statement()
-		if !persisted {
+		if !persisted || off(value) {
 			continue
 		}
 		switch {
-		case off(value):
-			add(diagnostics.Error, "", "this server may accept writes at startup, because `%s = OFF` is persisted", name).
-				onServer(s.Addr, model.Setting{Method: model.ResetPersist, Name: name})
 		case c.primary(s) && c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever:
 			add(diagnostics.Warning, "Alternatively, set `repair.read_only_primary` to `restarted` in the policy.",
 				"the primary will stay read-only after a restart, because `%s = ON` is persisted and "+
@@ -287,15 +274,6 @@ func readOnlyAtBoot(c *Cluster, s *Server, add adder) {
 			h.advice.Precondition = "First set `" + name + " = ON` in the option file."
 			h.run(diagnostics.SetVariables, diagnostics.OnServer, reset)
 		}
-	}
-	if _, persisted := s.Persisted["read_only"]; persisted || s.Persisted["super_read_only"] != "" {
-		return
-	}
-	if value, origin := s.Variables["read_only"], strings.ToUpper(s.Origins["read_only"]); off(value) && origin != "" &&
-		origin != "SQL" && origin != "DYNAMIC" {
-		add(diagnostics.Error, "Set `read_only = ON` in the server's option "+
-			"file.", "this server is writable at startup, "+
-			"because read_only is OFF (variable source: %s)", strings.ToLower(origin))
 	}
 }
 
@@ -322,18 +300,6 @@ func duplicates(f *Facts, found *hits) {
 				}
 				uuids[uuid] = s.Addr
 			}
-		}
-	}
-}
-
-func durability(c *Cluster, s *Server, add adder) {
-	if c.Policy.Durability != policy.SemiSync {
-		return
-	}
-	for _, v := range []struct{ name, enough string }{{"sync_binlog", "1"}, {"innodb_flush_log_at_trx_commit", "1 3"}} {
-		value, ok := s.Variables[v.name]
-		if ok && !diagnostics.Listed(v.enough, value) {
-			add(diagnostics.Error, s.optionFileAdvice(), "%s is %s", v.name, value).onServer(s.Addr, s.setting(v.name, "1"))
 		}
 	}
 }
@@ -409,8 +375,6 @@ func numbers(version string) []int {
 	return list
 }
 
-func off(value string) bool {
-	return slices.Contains([]string{"", "0", "OFF", "NO", "FALSE"}, strings.ToUpper(value))
-}
+func off(value string) bool { return condition.IsOff(value) }
 
 func orWord(value string) string { return cmp.Or(value, "unknown") }

@@ -64,10 +64,32 @@ var sicknesses = []sick{
 	{"gtid", diagnostics.Warning, "a:3306", "gtid_strict_mode is off", "", main(0, func(s *Server) { s.State.GTIDStrict = false })},
 	{"gtid", diagnostics.Error, "y:3306", "OFF_PERMISSIVE", "", shop(1, func(s *Server) { s.State.GTIDMode = "OFF_PERMISSIVE" })},
 	{"gtid", diagnostics.Warning, "y:3306", "WARN", "", shop(1, variable("enforce_gtid_consistency", "WARN"))},
-	{"durability", diagnostics.Error, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, variable("sync_binlog", "1000"))},
+	{"durability", diagnostics.Error, "b:3306", "sync_binlog is 1000", "SET GLOBAL sync_binlog = 1", main(1, unsynced("sync_binlog", "1000", "SQL"))},
+	{"durability", diagnostics.Error, "b:3306", "sync_binlog is 0", "SET GLOBAL sync_binlog = 1", main(1, unsynced("sync_binlog", "0", "CONFIG"))},
+	{"durability", diagnostics.Warning, "b:3306", "sync_binlog is 0", "SET GLOBAL sync_binlog = 1", all(keeping, main(1, unsynced("sync_binlog", "0", "CONFIG")))},
+	{"durability", diagnostics.Error, "b:3306", "commit is 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1",
+		all(keeping, main(1, unsynced("innodb_flush_log_at_trx_commit", "2", "CONFIG")))}, // without SUPER
+	{"binlog_filters", diagnostics.Error, "a:3306", "has filters", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "binlog_filters", Server: "a:3306", Message: "it has filters"}}
+	}},
+	{"table_engine", diagnostics.Error, "b:3306", "shop.t uses MyISAM", "", main(1, withMyISAM)},
+	{"table_engine", diagnostics.Hint, "b:3306", "the policy accepts this", "", all(main(1, withMyISAM),
+		withPolicy(func(p *policy.Policy) { p.Exceptions = []policy.Exception{{Condition: "table_engine", Name: "shop.*"}} }))},
+	{"table_engine", diagnostics.Hint, "b:3306", "could not check", "", main(1, func(s *Server) { s.Unchecked = []string{"table_engine"} })},
+	{"privileged_account", diagnostics.Error, "b:3306", "the account app@%", "", main(1, func(s *Server) {
+		s.Privileged = []model.PrivilegedAccount{{User: "app", Host: "%", Role: "dba"},
+			{User: "root", Host: "%", Privilege: "SUPER"}}
+	})},
+	{"doubted", diagnostics.Error, "b:3306", "lacks tables", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "doubted", Server: "b:3306", Message: "b:3306 lacks tables"}}
+	}},
+	{"foreign_acknowledger", diagnostics.Error, "a:3306", "1 semi-sync client", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "foreign_acknowledger", Server: "a:3306",
+			Message: "1 semi-sync client"}}
+	}},
 	{"durability", diagnostics.Error, "y:3306", "innodb_flush_log_at_trx_commit is 2", "SET PERSIST innodb_flush_log_at_trx_commit = 1",
 		all(withPolicy(func(p *policy.Policy) { p.Durability = policy.SemiSync }),
-			shop(1, variable("innodb_flush_log_at_trx_commit", "2")))},
+			shop(1, unsynced("innodb_flush_log_at_trx_commit", "2", "DYNAMIC")))},
 	{"event_scheduler", diagnostics.Warning, "b:3306", "event_scheduler is OFF on this server but ON on the primary", "", main(0, variable("event_scheduler", "ON"))},
 	{"event_scheduler", diagnostics.Error, "b:3306", "events are enabled on this replica (1 in total)", "", main(1, func(s *Server) { s.Variables["event_scheduler"], s.Events = "ON", []string{"EVENT `lab`.`e`"} })},
 	{"versions", diagnostics.Warning, "b:3306", "this server runs version 10.6.20", "", main(1, func(s *Server) { s.State.Version = "10.6.20-MariaDB" })},
@@ -163,16 +185,12 @@ var sicknesses = []sick{
 		}
 	}},
 	{"tls", diagnostics.Warning, "y:3306", "replicates without TLS", "", func(f *Facts) { f.Clusters[1].Want.ReplicationTLS = true }},
-	{"tls", diagnostics.Warning, "y:3306", "an old primary would rejoin without", "", shop(1, func(s *Server) { s.Channels[0].TLS = true })},
 	{"tls", diagnostics.Warning, "y:3306", "an old primary would rejoin with {ca: /other.pem}", "", all(tlsWanted, shop(1, func(s *Server) {
 		s.Channels[0].TLS, s.Channels[0].Files = true, ChannelFiles{"/ca.pem", "/c.pem", "/k.pem"}
 	}))},
 	{"tls", diagnostics.Warning, "y:3306", "does not verify", "", all(tlsWanted, func(f *Facts) { f.Clusters[1].Want.Verify = true }, shop(1, func(s *Server) { s.Channels[0].TLS, s.Channels[0].Files.CA = true, "/other.pem" }))},
-	{"tls", diagnostics.Warning, "y:3306", "would rejoin without verification", "", all(tlsWanted, shop(1, func(s *Server) {
-		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].Verifies = true, "/other.pem", true
-	}))},
-	{"tls", diagnostics.Hint, "y:3306", "additional TLS options (Source_SSL_Crl)", "", all(tlsWanted, shop(1, func(s *Server) {
-		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].OtherTLS = true, "/other.pem", []string{"Source_SSL_Crl"}
+	{"tls", diagnostics.Hint, "y:3306", "additional TLS options", "", all(tlsWanted, shop(1, func(s *Server) {
+		s.Channels[0].TLS, s.Channels[0].Files.CA, s.Channels[0].HasOtherTLS = true, "/other.pem", true
 	}))},
 	{"tls", diagnostics.Warning, "a:3306", "valid only until 2027-01-20", "", main(0, func(s *Server) { s.Cipher, s.CertificateUntil = "AES", noon.AddDate(0, 0, 12) })},
 
@@ -196,7 +214,7 @@ var sicknesses = []sick{
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", repaired(varQueryRetries, "0"), proxy(0, varQueryRetries, "1")},
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1 on disk", repaired(varQueryRetries, "0"), func(f *Facts) { f.Nodes[0].Proxy.Disk[varQueryRetries] = "1" }},
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", "", all(proxy(0, varQueryRetries, "1"), func(f *Facts) { f.Nodes[0].Proxy.WhyNoLoad = "it is copied" })},
-	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "query rule 7", "", func(f *Facts) { f.Nodes[0].Proxy.RetryingRules = map[int]int{10: 7, 20: 3} }},
+	{"proxy_retry_rule", diagnostics.Error, "n1's proxy", "query rule 7", "", func(f *Facts) { f.Nodes[0].Proxy.RetryingRules = map[int]int{10: 7, 20: 3} }},
 	{"proxy_passwords", diagnostics.Warning, "n1's proxy", "mysql-monitor_password", "", func(f *Facts) { f.Nodes[0].Proxy.DefaultPasswords = []string{"mysql-monitor_password"} }},
 	{"proxy_insert_ids", diagnostics.Error, "n1's proxy", "use LAST_INSERT_ID()", "", all(proxy(0, varInsertDelay, "0"), func(f *Facts) {
 		f.Nodes[0].Proxy.UsesInsertIDs = true
@@ -308,6 +326,16 @@ func TestATemporaryInsertDelayIsNotSaved(t *testing.T) {
 	f := well()
 	for _, layer := range []map[string]string{f.Nodes[0].Proxy.Runtime, f.Nodes[0].Proxy.Memory} {
 		layer[varInsertDelay] = "0"
+	}
+	if r := Examine(f); len(r.Findings) > 0 {
+		t.Errorf("%+v", r.Findings)
+	}
+}
+
+func TestOtherSpellingsInProxySQLAreNoFindings(t *testing.T) {
+	f := well()
+	for _, layer := range []map[string]string{f.Nodes[0].Proxy.Memory, f.Nodes[0].Proxy.Disk} {
+		layer[varMonitor], layer[varKills], layer[varQueryRetries], layer[varHold] = "1", "FALSE", "00", "20000.0"
 	}
 	if r := Examine(f); len(r.Findings) > 0 {
 		t.Errorf("%+v", r.Findings)

@@ -39,6 +39,13 @@ type Cluster struct {
 	NotAllowed  []topology.Addr // found through other servers, but excluded by discovery.allow
 	// AllowsAll is true if discovery.allow is empty.
 	AllowsAll bool
+	// KeepsSettings and AwaitsConsent are those of [model.Committed].
+	KeepsSettings, AwaitsConsent bool
+	// Starts are the records of the servers, as far as the conditions need them.
+	Starts model.Records
+
+	assessed *assess.Cluster
+	risks    []model.Risk
 }
 
 // Want contains the settings that Remora's configuration requires on every server of a cluster.
@@ -73,6 +80,11 @@ type Server struct {
 	// OtherEngines are some tables whose engine is not InnoDB. They are read only where the clone
 	// plugin is used; otherwise the list is nil.
 	OtherEngines []string
+	// These are the fields of [model.ServerSetup]. Unchecked is its Unread.
+	Privileged               []model.PrivilegedAccount
+	OtherTables              []model.TableEngine
+	UnsafeAtStart, Unchecked []string
+	MaySetFlushLog           bool
 	// Irreversible is read only on a server without a source.
 	Irreversible IrreversibleTables
 	// Inventory is read only before a copy to a new server, or before an upgrade.
@@ -108,10 +120,10 @@ type Channel struct {
 	Retries      *int // attempts until the receiver gives up; 0: no limit; nil: not known
 	TLS          bool
 	Files        ChannelFiles
-	Verifies     bool     // it verifies the certificate of the source
-	OtherTLS     []string // columns of further TLS options that are set
-	IsUnstored   bool     // the server forgets the account when the receiver stops
-	AutoFailover bool     // MySQL changes the source automatically if it is unreachable
+	Verifies     bool // it verifies the certificate of the source
+	HasOtherTLS  bool // it restricts ciphers or versions, or has revocation lists or a directory of authorities
+	IsUnstored   bool // the server forgets the account when the receiver stops
+	AutoFailover bool // MySQL changes the source automatically if it is unreachable
 }
 
 // ChannelFiles are the TLS files of a replica; empty for missing ones.
@@ -227,6 +239,8 @@ type Proxy struct {
 	// not have it.
 	Online map[int]int `json:"online"`
 	Users  []User      `json:"users,omitempty"`
+	// RuleUsers has the users whose statements a query rule can send to each hostgroup.
+	RuleUsers map[int][]string `json:"rule_users,omitempty"`
 	// UsesInsertIDs is true if a statement has used LAST_INSERT_ID() not only to read it.
 	UsesInsertIDs bool `json:"uses_insert_ids,omitempty"`
 	// RetryingRules has the first query rule with retries that can reach each hostgroup.

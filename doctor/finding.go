@@ -7,9 +7,9 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -19,9 +19,7 @@ type Check struct {
 	Name    string
 	Area    string // what it checks, such as "ProxySQL"; set by [Catalogue]
 	Fixable bool   // --fix can correct it, or a part of it
-	// RisksData is true if an error of this check is a setting that can lose or repeat a write.
-	RisksData bool
-	look      func(*Facts, *hits)
+	look    func(*Facts, *hits)
 }
 
 // Subject returns the meaning and the remedy of the problem.
@@ -36,6 +34,7 @@ type hit struct {
 	why      string // replaces the reason of the check
 	advice   diagnostics.Advice
 	fix      *diagnostics.Fix
+	isRisk   bool // a condition of the promises is not met
 }
 
 // The checks of these areas need running sidecars.
@@ -66,8 +65,9 @@ func Catalogue() (list []Check) {
 func Examine(f *Facts) diagnostics.Report {
 	r := diagnostics.Report{Node: f.Node, Clusters: []string{}, Sidecars: len(f.Nodes),
 		Findings: []diagnostics.Finding{}, Ready: len(f.Clusters) > 0}
-	for _, c := range f.Clusters {
-		c.assess()
+	for n := range f.Clusters {
+		c := &f.Clusters[n]
+		c.findRisks(f.Nodes)
 		r.Ready = r.Ready && !c.Readiness.PreflightAt.IsZero() &&
 			len(c.Readiness.Obstacles) == 0
 		if c.Readiness.Level != "" {
@@ -90,7 +90,7 @@ func Examine(f *Facts) diagnostics.Report {
 			if c.Name != checkGroupMember && f.isAboutGroupMember(h) {
 				continue // advice for replication, such as read_only, could stop the writes of the group
 			}
-			if c.RisksData && h.severity == diagnostics.Error {
+			if h.isRisk {
 				lowerReadiness(&r, h)
 			}
 			r.Findings = append(r.Findings, diagnostics.Finding{
@@ -114,26 +114,6 @@ func lowerReadiness(r *diagnostics.Report, risk *hit) {
 			c.Readiness.Level, c.Readiness.Message = lower.Level, lower.Message
 		}
 	}
-}
-
-// Risks describes the settings with which a server can lose a write in spite of semi-sync. It needs
-// the state, the variables with their origins, and the channels.
-func Risks(s Server) (list []string) {
-	f := &Facts{Clusters: []Cluster{{Policy: policy.Default(), Servers: []Server{s}}}}
-	f.Clusters[0].Policy.Durability = policy.SemiSync
-	f.Clusters[0].assess()
-	var found hits
-	for _, c := range Catalogue() {
-		if c.RisksData {
-			c.look(f, &found)
-		}
-	}
-	for _, h := range found {
-		if h.severity == diagnostics.Error {
-			list = append(list, h.sentence)
-		}
-	}
-	return list
 }
 
 const checkGroupMember = "group_member"
@@ -226,11 +206,15 @@ func (h *hit) onProxy(node string, s ...model.Setting) {
 func Refusals(r *diagnostics.Report) (list []model.Refusal) {
 	for _, f := range r.Findings {
 		isFixedByManage := (f.Check == checkKills || f.Check == checkRetries) && f.Fix != nil
-		if f.Severity == diagnostics.Error && !isFixedByManage {
-			list = append(list, model.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
-				Message: fmt.Sprintf("%s (%s)", f.Message, f.Location),
-				Remedy:  "follow the advice of `remora doctor`, or run `remora cluster manage` with --force"})
+		if f.Severity != diagnostics.Error || isFixedByManage {
+			continue
 		}
+		remedy := "follow the advice of `remora doctor`, or run `remora cluster manage` with --force"
+		if condition.Of(f.Check).Kind != "" {
+			remedy = "follow the advice of `remora doctor`"
+		}
+		list = append(list, model.Refusal{Rule: "doctor", Overridable: true, Title: "The doctor reports an error",
+			Message: fmt.Sprintf("%s (%s)", f.Message, f.Location), Remedy: remedy})
 	}
 	return list
 }

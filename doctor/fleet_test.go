@@ -45,7 +45,7 @@ func well() *Facts {
 	main := Cluster{Name: "main", Readiness: model.Readiness{Level: model.ReadyWithoutLoss,
 		PreflightAt: time.Unix(1, 0)}, Writer: "a:3306",
 		Epoch: 7, WriterGroup: 10, ReaderGroup: 20,
-		Policy: policy.Default(), Want: want}
+		Policy: asyncPolicy(), Want: want}
 	main.Policy.Durability = policy.SemiSync
 	for i, addr := range []topology.Addr{"a:3306", "b:3306", "c:3306"} {
 		s := server(addr, uint32(i+1), "mariadb", "10.11.14-MariaDB-log",
@@ -63,7 +63,7 @@ func well() *Facts {
 	shop := Cluster{Name: "shop", Readiness: model.Readiness{Level: model.ReadyWithoutLoss,
 		PreflightAt: time.Unix(1, 0)}, Writer: "x:3306",
 		Epoch: 8, WriterGroup: 30, ReaderGroup: 40,
-		Policy: policy.Default(), Want: want}
+		Policy: asyncPolicy(), Want: want}
 	for i, addr := range []topology.Addr{"x:3306", "y:3306"} {
 		s := server(addr, uint32(i+1), "mysql", "8.4.3", map[string]string{"replica_net_timeout": "60",
 			"replica_parallel_workers": "32", "replica_preserve_commit_order": "ON",
@@ -121,6 +121,18 @@ func variable(name, value string) func(*Server) {
 	return func(s *Server) { s.Variables[name] = value }
 }
 
+func unsynced(name, value, origin string) func(*Server) {
+	return func(s *Server) {
+		s.Variables[name], s.Origins, s.State.MayLoseCommits = value, map[string]string{name: origin}, true
+	}
+}
+
+func keeping(f *Facts) { f.Clusters[0].KeepsSettings = true }
+
+func withMyISAM(s *Server) {
+	s.OtherTables = []model.TableEngine{{Database: "shop", Table: "t", Engine: "MyISAM"}}
+}
+
 func proxy(i int, name, value string) func(*Facts) {
 	return func(f *Facts) {
 		p := f.Nodes[i].Proxy
@@ -159,4 +171,11 @@ func missing(use Use, privilege string) func(*Server) {
 
 func repaired(name, value string) string {
 	return diagnostics.Fix{Proxy: "n1", Settings: []model.Setting{{Name: name, Value: value}}}.String()
+}
+
+// asyncPolicy is for servers that do not use semi-sync.
+func asyncPolicy() policy.Policy {
+	p := policy.Default()
+	p.Durability = policy.Async
+	return p
 }

@@ -211,6 +211,7 @@ func (a *actor) hasClonedData(ctx context.Context, want expectedClone) error {
 	if err != nil {
 		return a.fail(sqltext.Plain(cloneStatus), err)
 	}
+	problem := sqltext.ErrorMessage(row.Integer("number"), row["error"])
 	isRecorded := row["began"] != "" && row["began"] != want.previousBegin
 	switch restarted := row["session"] == "0"; {
 	case !isRecorded: // the status of a first clone is saved only with its files
@@ -219,12 +220,12 @@ func (a *actor) hasClonedData(ctx context.Context, want expectedClone) error {
 	case restarted && row["state"] == "Completed" && executed.Contains(want.executed):
 		return nil
 	case restarted && row["state"] != "Completed":
-		return fmt.Errorf("%w: mysqld restarted during the clone%s", errCloneFailed, phrase.Colon(row["error"]))
+		return fmt.Errorf("%w: mysqld restarted during the clone%s", errCloneFailed, phrase.Colon(problem))
 	case row["state"] == "Failed" && row["number"] != strconv.Itoa(erRestartFailed):
-		return fmt.Errorf("%w: %s", errCloneFailed, row["error"])
+		return fmt.Errorf("%w: error %s: %s", errCloneFailed, row["number"], problem)
 	}
 	return a.failed("the last clone status was %s (error: \"%s\", executed GTID set: "+
-		"%s)", row["state"], row["error"], executed)
+		"%s)", row["state"], problem, executed)
 }
 
 // isCloning reports whether a clone to the server is running: MySQL continues it when the client

@@ -159,7 +159,7 @@ func TestTheListOfLockedTablesHasALimit(t *testing.T) {
 
 func TestThePreflightSendsTheQueriesOfAPromotion(t *testing.T) {
 	top := startReplication(t, lab.Spec{Servers: 2})
-	ctx, r, s := testContext(t), startRelay(t, top.Servers[1], ""), servers(t, testConfig())
+	ctx, r, s := testContext(t), startRelay(t, top.Servers[1], ""), servers(t, relayConfig())
 	sent := func() (statements []string) {
 		r.texts.Range(func(_, text any) bool {
 			statements = append(statements, strings.Split(fmt.Sprintf("%s", text), ";")...)

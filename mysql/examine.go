@@ -83,7 +83,7 @@ func (a *actor) setVariables(ctx context.Context, step model.Step) error {
 		if err := a.do(ctx, sqltext.Plain("%s", set.Statement())); err != nil {
 			return err
 		}
-		a.log.Info("doctor fix applied", "statement", set.Statement())
+		a.log.Info("variable set", "statement", set.Statement())
 		if set.Method == model.ResetPersist {
 			continue
 		}
@@ -117,7 +117,7 @@ func (e *examiner) examine(ctx context.Context) error {
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
 		e.variables, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events, e.encryption, e.clock,
-		e.sequences, e.irreversibleTables,
+		e.askConditions, e.sequences, e.irreversibleTables,
 	} {
 		if err := look(ctx, r); err != nil {
 			return err
@@ -133,20 +133,11 @@ func channelFacts(r *dialect.Reading, unstored []string) (list []doctor.Channel)
 			ConnectRetry: topology.Duration(time.Duration(c.ConnectRetry) * time.Second), Retries: c.Retries,
 			AutoFailover: c.AutoFailover, IsUnstored: slices.Contains(unstored, c.Channel),
 			TLS: c.TLS.On, Files: doctor.ChannelFiles{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key},
-			Verifies: c.TLS.Verify,
-			OtherTLS: c.OtherTLS,
+			Verifies:    c.TLS.Verify,
+			HasOtherTLS: c.TLS.CAPath+c.TLS.CRL+c.TLS.CRLPath+c.TLS.Cipher+c.TLS.Versions != "",
 		})
 	}
 	return list
-}
-
-// risks returns [model.Preflight.Risks]. A setting that cannot be read is not among them.
-func (a *actor) risks(ctx context.Context, r *dialect.Reading) []string {
-	e := &examiner{actor: a, found: &doctor.Server{Addr: a.addr, State: r.State, Channels: channelFacts(r, nil)}}
-	if e.variables(ctx, r) == nil {
-		_ = e.origins(ctx, r)
-	}
-	return doctor.Risks(*e.found)
 }
 
 // query sends a query. If it is denied, ask adds the missing privilege to the result and returns
@@ -186,7 +177,7 @@ func (e *examiner) origins(ctx context.Context, r *dialect.Reading) (err error) 
 // by name.
 func (e *examiner) startupVariables(ctx context.Context, what, needs, query string) (map[string]string, error) {
 	res, _, err := e.query(ctx, what, needs, query+" WHERE VARIABLE_NAME IN ('read_only','super_read_only',"+
-		"'rpl_semi_sync_slave_enabled','rpl_semi_sync_replica_enabled')")
+		"'rpl_semi_sync_slave_enabled','rpl_semi_sync_replica_enabled','sync_binlog','innodb_flush_log_at_trx_commit')")
 	values := make(map[string]string, len(res))
 	for _, line := range res {
 		values[strings.ToLower(line["name"])] = line["value"]
@@ -223,6 +214,17 @@ func (e *examiner) logIn(ctx context.Context, r *dialect.Reading) error {
 		key = res.Pairs()["caching_sha2_password_rsa_public_key"]
 	}
 	e.found.SessionsRefused = e.session.WouldRefuse(key)
+	if e.found.SessionsRefused == "" || e.cfg.TLS.Mode != session.TLSPreferred || e.cfg.PublicKeys == "" {
+		return nil
+	}
+	plain := *e.cfg // such a login is repeated without TLS, with the RSA key
+	plain.TLS.Mode = session.TLSOff
+	if s, err := session.Dial(ctx, e.addr, &plain); err == nil {
+		defer s.Close()
+		if s.WouldRefuse(key) == "" {
+			e.found.SessionsRefused = ""
+		}
+	}
 	return nil
 }
 

@@ -122,6 +122,7 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		like("durability", true, true, "sync_binlog is 0", "SET GLOBAL sync_binlog=0"),
 		{check: "net_timeout", replica: true, fixed: true, says: "3600",
 			mariadb: []string{"SET GLOBAL slave_net_timeout=3600"}, mysql: []string{"SET GLOBAL replica_net_timeout=3600"}},
+		like("table_engine", false, false, "lab.plain uses MyISAM", "CREATE TABLE lab.plain (id INT) ENGINE=MyISAM"),
 		like("binlog_format", false, false, "STATEMENT", "SET GLOBAL binlog_format='STATEMENT'"),
 		{check: "skipped_errors", replica: true, says: "IDEMPOTENT",
 			mariadb: []string{"SET GLOBAL slave_exec_mode='IDEMPOTENT'"},
@@ -213,7 +214,9 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 		})
 	}
 	for _, r := range diagnostics.ServerRemedies() {
-		if !followed[r] && !(r == diagnostics.InstallPlugin && lab.DefaultFlavor() == lab.MariaDB) {
+		isBuiltIn := r == diagnostics.InstallPlugin && lab.DefaultFlavor() == lab.MariaDB
+		needsProxy := r == diagnostics.RevokePrivileges // see TestEachConditionIsKeptOrChecked in test/fleet
+		if !followed[r] && !isBuiltIn && !needsProxy {
 			t.Errorf("no test follows the advice to %s", r)
 		}
 	}

@@ -25,6 +25,9 @@ func (a *actor) setReadOnly(ctx context.Context, step model.Step) error {
 			a.log.Warn("transactions not awaited", "error", err)
 		}
 	}
+	if step.ReadsStart {
+		a.noteWritableStart(ctx)
+	}
 	err := a.makeReadOnly(ctx)
 	if err == nil && a.result.Reading == nil {
 		_, _ = a.readAll(ctx, nil) // after an error, a probe reads the server

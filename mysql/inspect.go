@@ -26,7 +26,8 @@ const statementStarts = "SELECT ID AS Id, USER AS User, HOST AS Host, DB AS db, 
 // withOwnSession calls act with a new session that changes nothing. It does not take the session
 // that waits for the next step of a recovery.
 func (s *Servers) withOwnSession(ctx context.Context, op string, addr topology.Addr, act func(*actor) error) error {
-	a := &actor{op: op, addr: addr, cfg: s.cfg.Current(), lost: &lostStatements{}, refusals: &s.refusals, log: s.log}
+	a := &actor{op: op, addr: addr, cfg: s.cfg.Current(), lost: &lostStatements{}, refusals: &s.refusals, log: s.log,
+		memory: s.memoryOf(addr)}
 	if err := a.connect(ctx); err != nil {
 		return a.fail(sqltext.Statement{}, err)
 	}
@@ -105,7 +106,7 @@ var (
 	rowChange = regexp.MustCompile(`^(Write|Update|Delete)_rows_log_event|row changes \((\w+)\)`)
 	// namedTable matches the table of a statement, or of MariaDB's state in a row event. It stops
 	// before the first value or comment.
-	namedTable = regexp.MustCompile("(?is)^(?:\\s*/\\*.*?\\*/)*[^'\"/#-]*?\\b(?:INTO|UPDATE|FROM|TABLE)\\s+" +
+	namedTable = regexp.MustCompile(`(?is)^(?:\s*/\*` + restOfComment + ")*[^'\"/#-]*?\\b(?:INTO|UPDATE|FROM|TABLE)\\s+" +
 		"((?:`[^`]+`|\\w+)(?:\\.(?:`[^`]+`|\\w+))?)")
 )
 

@@ -241,7 +241,7 @@ func timeOutWhilePolling(t *testing.T, server *lab.Server, step model.Step) erro
 	const polls = 6
 	r := startRelay(t, server, "")
 	step.Target = r.addr
-	return timeOutWhen(t, servers(t, testConfig()), step, func() bool {
+	return timeOutWhen(t, servers(t, relayConfig()), step, func() bool {
 		copies, most := map[any]int{}, 0
 		for _, text := range r.texts.Range {
 			copies[text]++

@@ -40,6 +40,13 @@ func (r *relay) Write(answer []byte) (int, error) {
 	return len(answer), nil
 }
 
+// relayConfig lets a relay read the requests.
+func relayConfig() session.Config {
+	cfg := testConfig()
+	cfg.TLS.Mode = session.TLSOff
+	return cfg
+}
+
 func startRelay(t *testing.T, to *lab.Server, holds string) *relay {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -95,7 +102,7 @@ func (r *relay) expect(t *testing.T, what string, before, want int32) {
 }
 
 func executorWithResults(t *testing.T) (*Servers, *session.Config) {
-	cfg := testConfig()
+	cfg := relayConfig()
 	cfg.Results, cfg.KillAfter = &session.Results{}, topology.Duration(testLimit) // a busy machine adds no request
 	s := NewServers(cfg.Complete(), nil)
 	t.Cleanup(s.Close)

@@ -68,7 +68,7 @@ func TestMySQLAsksForThePasswordAfterARestart(t *testing.T) {
 	only(t, lab.MySQL, "MariaDB never asks")
 	s := alone(t, lab.ServerOptions{})
 	keyless := testConfig()
-	keyless.PublicKeys = ""
+	keyless.PublicKeys, keyless.TLS.Mode = "", session.TLSOff
 	for _, c := range []struct {
 		name string
 		cfg  session.Config

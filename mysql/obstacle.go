@@ -237,7 +237,10 @@ func (p process) String() string {
 	return fmt.Sprintf("session %d from %s@%s (%s for %s)", p.id, p.user, p.host, doing, p.age)
 }
 
-var firstWord = regexp.MustCompile(`^(?s:[\s(]|/\*[^!].*?\*/)*([A-Za-z]+)(?:[\s(]|$)`)
+// restOfComment ends at the first */, so that it never extends into a value.
+const restOfComment = `(?:[^*]|\*+[^*/])*\*+/`
+
+var firstWord = regexp.MustCompile(`^(?:[\s(]|/\*(?:\*+/|(?:[^!*]|\*+[^*/])` + restOfComment + `))*([A-Za-z]+)(?:[\s(]|$)`)
 
 // statementKind returns the first word of a statement, after its comments.
 func statementKind(text string) string {

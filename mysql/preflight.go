@@ -92,7 +92,6 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 		obstacle(refuse.PromotionQueryFails(a.addr, topology.ErrorText(err)))
 		return found
 	}
-	found.Risks = a.risks(ctx, r)
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
 		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && accounts.ParseGrants(grants).Has("SUPER")
 		if lacks := accounts.ParseGrants(grants).Lacking(accounts.BasicPrivileges(r)); len(lacks) > 0 {

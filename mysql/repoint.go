@@ -31,6 +31,9 @@ func (a *actor) repoint(ctx context.Context, step model.Step) error {
 		defer a.endLockHolders(ctx)()
 	}
 	err := a.follow(ctx, step)
+	if err != nil {
+		err = a.retryWithoutCertificate(ctx, step, err)
+	}
 	switch n := client.ErrorNumber(err); {
 	case (n == client.ReplicaNotInitialized || n == client.RelayLogNotInitialized) && step.Position.IsZero():
 		return a.fetchRelayLogAgain(ctx, step)
@@ -124,7 +127,7 @@ func (a *actor) isConfigured(c *dialect.Channel, step model.Step) bool {
 	}
 	lacksGTID := !c.GTID && step.Position.IsZero()
 	changesOptions := c.AutoFailover || a.removesDelay(c) || step.NewPassword || step.Delay != 0
-	return !lacksGTID && !changesOptions
+	return !lacksGTID && !changesOptions && !lacksTLS(c, step)
 }
 
 // mayRepoint returns an error if Remora must not change the source of the server.
@@ -234,6 +237,12 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 	if err != nil {
 		return err
 	}
+	if c == nil || lacksTLS(c, step) {
+		p.TLS, err = a.channelTLS(ctx, r, step)
+		if err != nil {
+			return err
+		}
+	}
 	if err := a.announceRestart(c); err != nil {
 		return err
 	}
@@ -244,7 +253,6 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 	}
 	switch c {
 	case nil:
-		p.TLS = a.cfg.ChannelTLS()
 		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
 	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""

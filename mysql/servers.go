@@ -40,6 +40,7 @@ type Servers struct {
 	lost     lostStatements
 	refusals sync.Map     // by address: the last [accountRefusal]
 	closed   sync.Map     // by address: the [closedEvents]
+	setups   sync.Map     // by address: the [setupMemory]
 	kept     keptSessions // for heartbeats
 	held     keptSessions // for steps, see Hold
 	upstream keptSessions // see ReadUpstream
@@ -141,7 +142,7 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 		lost: &s.lost, blocksWrites: step.BlocksWrites, limits: step.Limits,
 		upstream: *cmp.Or(step.Upstream, &model.UpstreamPlan{}),
 		record:   step.Announce, suspended: step.UndoList.Earlier(model.SuspendedSettings).Suspended,
-		refusals: &s.refusals, closed: &s.closed, log: s.log.With("act", op, "server", string(addr))}
+		refusals: &s.refusals, closed: &s.closed, memory: s.memoryOf(addr), log: s.log.With("act", op, "server", string(addr))}
 	mayLock, end := s.borrow(ctx, a)
 	defer end()
 	if mayLock {
@@ -222,6 +223,7 @@ type actor struct {
 	suspended    model.Suspended
 	refusals     *sync.Map
 	closed       *sync.Map
+	memory       *setupMemory
 	blocksWrites bool // writes wait for the server, so it may end sessions
 	planned      bool // the step is part of a planned change, so commits may finish
 	limits       model.Limits

@@ -75,6 +75,9 @@ func (a *actor) maySetFlushLog(ctx context.Context) bool {
 // sync InnoDB's log while its variable is relaxed.
 func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
 	earlier := step.UndoList.Earlier(model.RelaxedSyncing).Syncing
+	if len(step.Settings) > 0 && !earlier.IsSet() {
+		return a.keepSyncing(ctx, step.Settings)
+	}
 	_, now, err := a.readWithSyncing(ctx)
 	if err != nil || !earlier.IsSet() {
 		return err
@@ -85,8 +88,7 @@ func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
 	if earlier.FlushLog != 0 && now.FlushLog == relaxedFlushLog {
 		a.queue(sqltext.Plain(setFlushLog, earlier.FlushLog))
 	}
-	err = a.do(ctx, sqltext.Plain("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS"), sqltext.Plain("FLUSH NO_WRITE_TO_BINLOG BINARY LOGS"))
-	if err != nil {
+	if err := a.flushLogs(ctx); err != nil {
 		return err
 	}
 	return a.announce(model.Change{SyncedIn: cmp.Or(now.BootID, "unknown")})

@@ -55,6 +55,9 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 			found.Write, found.IsLocked = a.writesFail(ctx)
 			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
+		if writes || replication {
+			found.Setup = a.readSetup(ctx)
+		}
 		return nil
 	})
 	if errors.As(err, new(otherServerError)) && writes {

@@ -137,7 +137,7 @@ func TestAnOldPrimaryReturnsWithTLS(t *testing.T) {
 
 	found := servers(t, cfg).Examine(testContext(t), addr(old))
 	if len(found.Channels) != 1 || found.Channels[0].Files != (doctor.ChannelFiles{CA: cert, Cert: cert, Key: key}) ||
-		!found.Channels[0].Verifies || len(found.Channels[0].OtherTLS) > 0 {
+		!found.Channels[0].Verifies || found.Channels[0].HasOtherTLS {
 		t.Errorf("the doctor reads %+v, %s", found.Channels, found.Error)
 	}
 
@@ -176,5 +176,50 @@ func TestInvalidTLSSettingsAreRejected(t *testing.T) {
 		if (err == nil) != (c.says == "") || (err != nil && !strings.Contains(err.Error(), c.says)) {
 			t.Errorf("%v, want %q", err, c.says)
 		}
+	}
+}
+
+func TestAnOldPrimaryGetsTheTLSOfOtherReplicas(t *testing.T) {
+	cert, key := certificate(t, "127.0.0.1")
+	top := startReplication(t, lab.Spec{Servers: 2,
+		Server: lab.ServerOptions{ExtraArgs: []string{"--ssl-ca=" + cert, "--ssl-cert=" + cert, "--ssl-key=" + key}}})
+	old, next := top.Servers[0], top.Servers[1]
+	ctx, s := testContext(t), servers(t, withShortTimeouts(testConfig()))
+	must(t, servers(t, testConfig()).Do(ctx, model.Step{Kind: model.Promote, Target: addr(next)}))
+	must(t, next.Exec(ctx, "ALTER USER '"+lab.ReplUser.Name+"'@'%' REQUIRE SSL"))
+	all := topology.ChannelTLS{On: true, Verify: true, CA: cert, Cert: cert, Key: key, Cipher: "ECDHE-ECDSA-AES128-GCM-SHA256"}
+	withoutCertificate, missingCertificate := all, all
+	withoutCertificate.Cert, withoutCertificate.Key = "", ""
+	missingCertificate.Cert, missingCertificate.Key = "/nonexistent/cert.pem", "/nonexistent/key.pem"
+	for _, c := range []struct {
+		given model.Execution
+		want  topology.ChannelTLS
+	}{
+		{model.Execution{MayHaveUsedTLS: true}, topology.ChannelTLS{On: true}},
+		{model.Execution{TLS: missingCertificate}, withoutCertificate},
+		{model.Execution{TLS: all}, all},
+	} {
+		step := model.Step{Kind: model.Repoint, Target: addr(old), Source: addr(next), Wait: actLimit, Execution: c.given}
+		eventually(t, "replication with TLS", func() (bool, string) {
+			err := s.Do(ctx, step)
+			src := look(t, old).Source()
+			return err == nil && src.IO == topology.ThreadYes && src.TLS == c.want, fmt.Sprintf("%v, %+v", err, src)
+		})
+		must(t, servers(t, testConfig()).Do(ctx, model.Step{Kind: model.Detach, Target: addr(old)}))
+	}
+}
+
+func TestAChannelFromAnotherSiteIsEncrypted(t *testing.T) {
+	cert, key := certificate(t, "127.0.0.1")
+	top := startReplication(t, lab.Spec{Servers: 2,
+		Server: lab.ServerOptions{ExtraArgs: []string{"--ssl-cert=" + cert, "--ssl-key=" + key}}})
+	source, standby := top.Servers[0], top.Servers[1]
+	cfg, account := testConfig(), testConfig()
+	account.User, account.Password, account.TLS.Mode = cfg.ReplicationUser, cfg.ReplicationPassword, session.TLSOff
+	cfg.Upstream = &account
+	must(t, servers(t, cfg).Do(testContext(t), model.Step{Kind: model.FollowUpstream, Target: addr(standby), Source: addr(source),
+		Execution: model.Execution{Upstream: &model.UpstreamPlan{Addresses: []topology.Addr{addr(source)}}}}))
+	if channel := look(t, standby).Upstream; channel == nil || !channel.TLS.On || channel.IO != topology.ThreadYes {
+		t.Errorf("%+v", channel)
 	}
 }

@@ -139,7 +139,7 @@ func (a *actor) stopUpstream(ctx context.Context, _ model.Step) error {
 
 // setUpstream replaces the channels from the upstream by one that is not started. The server
 // continues after the transactions that it has executed, and acknowledges none to the source.
-func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topology.Addr) error {
+func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topology.Addr, tls topology.ChannelTLS) error {
 	d := a.session.Dialect
 	if err := a.removeUpstream(ctx, r); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (a *actor) setUpstream(ctx context.Context, r *dialect.Reading, source topo
 		a.queue(off)
 	}
 	p := dialect.SourceOptions{Channel: topology.UpstreamChannel, Source: source, HeartbeatPeriod: a.cfg.HeartbeatPeriod.D(),
-		Retry: a.cfg.ConnectRetry.D(), TLS: a.cfg.ChannelTLS()}
+		Retry: a.cfg.ConnectRetry.D(), TLS: &tls}
 	p.RequestKey = !p.TLS.On
 	if account, err := upstreamAt(a.cfg, source); err == nil && a.mayReceivePasswords() {
 		p.User, p.Password = account.User, account.Password
@@ -188,7 +188,7 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 	if err := a.restoreSettings(ctx, semiSync); err != nil {
 		return err
 	}
-	if err := a.setUpstream(ctx, r, a.upstream.StandbySource); err != nil {
+	if err := a.setUpstream(ctx, r, a.upstream.StandbySource, a.cfg.ChannelTLS(topology.ChannelTLS{})); err != nil {
 		return err
 	}
 	_, err = a.read(ctx)
@@ -197,7 +197,7 @@ func (a *actor) becomeTop(ctx context.Context, r *dialect.Reading, step model.St
 
 // refuseWeakerChannel returns an error if a person's channel has a protection that Remora's lacks.
 func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, target topology.Addr) error {
-	own := a.cfg.ChannelTLS()
+	own := a.cfg.ChannelTLS(topology.ChannelTLS{})
 	for _, c := range a.upstreamChannels(r) {
 		if c.Channel == topology.UpstreamChannel {
 			continue
@@ -226,7 +226,11 @@ func (a *actor) followUpstream(ctx context.Context, step model.Step) error {
 	if err := a.refuseWeakerChannel(ctx, r, step.Target); err != nil {
 		return err
 	}
-	if err := a.setUpstream(ctx, r, step.Source); err != nil {
+	tls, err := a.upstreamTLS(ctx, r, step.Source)
+	if err != nil {
+		return err
+	}
+	if err := a.setUpstream(ctx, r, step.Source, tls); err != nil {
 		return err
 	}
 	if err := a.do(ctx, a.session.Dialect.Start(topology.UpstreamChannel)); err != nil {

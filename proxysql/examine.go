@@ -167,6 +167,10 @@ func (a *Admin) examineUsers(ctx context.Context, p *doctor.Proxy) error {
 		n := ints(r[1:])
 		p.Users = append(p.Users, doctor.User{Name: r[0], Group: n[0], Persistent: n[1] == 1})
 	}
+	p.RuleUsers, err = a.readRuleUsers(ctx, xslices.Map(rows, func(r []string) string { return r[0] }))
+	if err != nil {
+		return err
+	}
 	// Read the newest ping of each server. A ProxySQL without a monitor does not have this table.
 	rows, err = a.query(ctx, 4, statement{"read the monitor's log",
 		"SELECT hostname, port, MAX(time_start_us), ping_error FROM monitor.mysql_server_ping_log GROUP BY hostname, port ORDER BY 1, 2"})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -55,6 +56,7 @@ type experience struct {
 	took        [3]time.Duration // the last readings
 	of          map[poolKey]usage
 	users       map[int][]string // by default hostgroup
+	ruleUsers   map[int][]string // by the hostgroup to which a query rule can send them
 	// retryingRules has the first query rule with retries that can reach each hostgroup.
 	retryingRules map[int]int
 }
@@ -153,6 +155,10 @@ func (a *Admin) readUsersAndRules(ctx context.Context) error {
 	for _, r := range rows {
 		group := ints(r[1:])[0]
 		a.experience.users[group] = append(a.experience.users[group], r[0])
+	}
+	a.experience.ruleUsers, err = a.readRuleUsers(ctx, xslices.Map(rows, func(r []string) string { return r[0] }))
+	if err != nil {
+		return err
 	}
 	rules, err := a.byGroup(ctx, readRetryingRules)
 	if err == nil {

@@ -64,7 +64,7 @@ func (q reading) sql() string {
 	}
 	if q.tables[attributesTable] {
 		where := fmt.Sprintf("%s WHERE hostgroup_id IN (%s)", attributesTable, writers)
-		parts = append(parts, pad(kindLimit, "hostgroup_id, max_num_online_servers", where),
+		parts = append(parts, pad(kindLimit, "hostgroup_id, max_num_online_servers, comment", where),
 			pad(kindRuntimeLim, "hostgroup_id, max_num_online_servers", "runtime_"+where))
 	}
 	if !q.brief {
@@ -163,7 +163,7 @@ func (s *state) add(p *fields) {
 	case kindEpoch:
 		s.epoch, s.ticket, s.applied = p.number(1), p.values[2], p.number(3)
 	case kindLimit:
-		s.limit = p.int(2)
+		s.limit, s.hasOwnLimit = p.int(2), p.values[3] == ownRow
 	case kindRuntimeLim:
 		s.runtimeLimit = p.int(2)
 	case kindPending, kindLost:

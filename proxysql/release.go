@@ -262,7 +262,8 @@ func (p *releasePlan) statements(of subject, hasEpochs, isLast bool) (list []str
 		}
 	}
 	if isLast {
-		return append(list, "DROP TABLE IF EXISTS "+undoTable, "DROP TABLE IF EXISTS remora_epoch")
+		return append(list, "DROP TABLE IF EXISTS "+undoTable, "DROP TABLE IF EXISTS remora_epoch", "DROP TABLE IF EXISTS "+runTable)
 	}
-	return append(list, createUndo, fmt.Sprintf("DELETE FROM %s WHERE hostgroup = %d", undoTable, of.hg.Writer))
+	return append(list, createUndo, fmt.Sprintf("DELETE FROM %s WHERE hostgroup = %d", undoTable, of.hg.Writer),
+		createRun, fmt.Sprintf("DELETE FROM %s WHERE hostgroup = %d", runTable, of.hg.Writer))
 }

@@ -29,8 +29,14 @@ const (
 	// If on, ProxySQL sends KILL for a running statement when its client disconnects.
 	killOnDisconnect = "mysql-kill_backend_connection_when_disconnect"
 	// isSetUp describes the row in undoTable that each cluster gets when the requirements were met.
-	// From then on, another value is the choice of a person, and Remora only reports it.
 	isSetUp = "the required variables were set"
+	// isKept describes the row with which they are set again after each restart. A proxy that an
+	// earlier release has set up gets it only while it meets the requirements.
+	isKept = "the required variables are kept"
+	// runTable has the clusters that were set up since the start of ProxySQL, because it is only in
+	// memory. From then on, another value is the choice of a person, and Remora only reports it.
+	runTable  = "remora_setup"
+	createRun = "CREATE TABLE IF NOT EXISTS " + runTable + " (hostgroup INT PRIMARY KEY)"
 )
 
 // unmet returns the requirements that the last reading did not meet.
@@ -63,8 +69,8 @@ func (a *Admin) describeSetUp() []string {
 	return list
 }
 
-// setUp meets the requirements once for each cluster whose writer is open. A failure prevents no
-// route; the status reports the variables then.
+// setUp meets the requirements once for each start of ProxySQL and each cluster whose writer is
+// open. A failure prevents no route; the status reports the variables then.
 func (a *Admin) setUp(ctx context.Context, tasks []*task) {
 	var writers []int
 	for _, t := range tasks {
@@ -86,34 +92,59 @@ func (a *Admin) setUp(ctx context.Context, tasks []*task) {
 }
 
 func (a *Admin) setUpFor(ctx context.Context, writers []int) error {
-	rows, err := a.query(ctx, 1, statement{"read the clusters that were set up",
-		"SELECT hostgroup FROM " + undoTable + " WHERE description = " + literal(isSetUp)})
-	if err != nil && !errors.Is(err, ErrRefused) { // refused: the table does not exist
+	done, err := a.hostgroups(ctx, runTable)
+	if err != nil {
 		return err
 	}
-	for _, r := range rows {
-		a.setUpWriters[ints(r)[0]] = true
+	for _, w := range done {
+		a.setUpWriters[w] = true
 	}
 	writers = slices.DeleteFunc(writers, func(w int) bool { return a.setUpWriters[w] })
 	if len(writers) == 0 {
 		return nil
 	}
-	if err := a.readClustering(ctx); err != nil {
+	kept, err := a.meetRequirements(ctx, writers)
+	if err != nil {
 		return err
 	}
-	if unmet := a.unmet(); len(unmet) > 0 {
-		if err := a.applyFix(ctx, fixFor(unmet...)); err != nil {
-			return err
-		}
+	statements := []string{createRun, "INSERT OR REPLACE INTO " + runTable + " VALUES " +
+		xslices.Join(writers, ", ", func(w int) string { return fmt.Sprintf("(%d)", w) })}
+	if len(kept) > 0 {
+		statements = append(statements, createUndo, saveUndo+"VALUES "+xslices.Join(kept, ", ", func(w int) string {
+			return fmt.Sprintf("(%d, %s, ''), (%[1]d, %[3]s, '')", w, literal(isSetUp), literal(isKept))
+		}))
 	}
-	values := xslices.Join(writers, ", ", func(w int) string { return fmt.Sprintf("(%d, %s, '')", w, literal(isSetUp)) })
-	if err := a.execAll(ctx, "record the required variables", createUndo, saveUndo+"VALUES "+values); err != nil {
+	if err := a.execAll(ctx, "record the required variables", statements...); err != nil {
 		return err
 	}
 	for _, w := range writers {
 		a.setUpWriters[w] = true
 	}
 	return nil
+}
+
+// meetRequirements sets the variables, unless a person has changed them under a release that left
+// such values alone. It returns the writer hostgroups for which they are kept from now on.
+func (a *Admin) meetRequirements(ctx context.Context, writers []int) (kept []int, err error) {
+	if err := a.readClustering(ctx); err != nil || len(a.unmet()) == 0 {
+		return writers, err
+	}
+	earlier, err := a.hostgroups(ctx, fmt.Sprintf("%s WHERE description = %s EXCEPT SELECT hostgroup FROM %[1]s "+
+		"WHERE description = %[3]s", undoTable, literal(isSetUp), literal(isKept)))
+	kept = xslices.Filter(writers, func(w int) bool { return !slices.Contains(earlier, w) })
+	if err != nil || len(kept) == 0 {
+		return nil, err
+	}
+	return kept, a.applyFix(ctx, fixFor(a.unmet()...))
+}
+
+// hostgroups reads that column of one of Remora's tables, which may not exist.
+func (a *Admin) hostgroups(ctx context.Context, from string) ([]int, error) {
+	rows, err := a.query(ctx, 1, statement{"read the clusters that were set up", "SELECT hostgroup FROM " + from})
+	if errors.Is(err, ErrRefused) {
+		return nil, nil
+	}
+	return xslices.Map(rows, func(r []string) int { return ints(r)[0] }), err
 }
 
 // ApplyFix sets variables for a fix of the doctor in memory, runtime and on disk, and verifies
@@ -174,14 +205,17 @@ func (a *Admin) whyNotLoad(ctx context.Context, class string, own ...string) (st
 	if a.cluster.copies(class + "_variables") {
 		return "ProxySQL Cluster would copy all variables of this proxy to the others", nil
 	}
-	rows, err := a.query(ctx, 1, statement{"compare memory and runtime", fmt.Sprintf(
-		"SELECT variable_name FROM main.global_variables m JOIN runtime_global_variables r USING (variable_name) "+
+	rows, err := a.query(ctx, 3, statement{"compare memory and runtime", fmt.Sprintf(
+		"SELECT variable_name, m.variable_value, r.variable_value FROM main.global_variables m "+
+			"JOIN runtime_global_variables r USING (variable_name) "+
 			"WHERE m.variable_value <> r.variable_value AND variable_name LIKE '%s-%%' AND variable_name NOT IN (%s)",
 		class, literals(own))})
-	if err != nil || len(rows) == 0 {
-		return "", err
+	for _, r := range rows {
+		if !diagnostics.MeansProxyValue(r[0], r[1], r[2]) {
+			return r[0] + " has a pending change in memory that LOAD would activate", nil
+		}
 	}
-	return rows[0][0] + " has a pending change in memory that LOAD would activate", nil
+	return "", err
 }
 
 // saveRequirementsUndo saves the values that required variables had before Remora managed the
@@ -235,7 +269,7 @@ func (a *Admin) whyRepeats(hg Hostgroups) string {
 		return queryRetries + " is " + a.variables[queryRetries]
 	}
 	if id, exists := a.experience.retryingRules[hg.Writer]; exists {
-		return fmt.Sprintf("query rule %d sets `retries`, and can reach writer hostgroup %d", id, hg.Writer)
+		return topology.DescribeRetryingRule(id, hg.Writer)
 	}
 	return ""
 }

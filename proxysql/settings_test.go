@@ -25,7 +25,7 @@ func (b *bench) required(t testing.TB) string {
 
 const defaultVariables, requiredVariables = "true 1, true 1", "false 0, false 0"
 
-func TestTheRequiredVariablesAreSetOnceAndRestored(t *testing.T) {
+func TestTheRequiredVariablesAreSetOnceInARunAndRestored(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		r := route(5, "db1:3306", topology.Open)
 		p, err := b.admin.Observe(within(t), r, tens)
@@ -62,6 +62,50 @@ func TestAVariableThatWasRightAtFirstIsNotSetLater(t *testing.T) {
 		sqlExec(t, b.Proxy, "SET "+queryRetries+" = 1", loadVariables)
 		wantText(t, "a later change", newBench(t, b.Proxy).status(t, r).RepeatsWrites, queryRetries+" is 1")
 	})
+}
+
+func TestTheRequiredVariablesReturnAfterARestart(t *testing.T) {
+	for name, tt := range map[string]struct {
+		undo []string
+		want string
+	}{
+		"kept": {nil, requiredVariables},
+		"changed under an earlier release": {[]string{"DELETE FROM " + undoTable + " WHERE description = " + literal(isKept)},
+			"false 2, false 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProxies(t, func(t *testing.T, b *bench) {
+				r := route(5, "db1:3306", topology.Open)
+				b.apply(t, r)
+				sqlExec(t, b.Proxy, append(tt.undo, "SET "+queryRetries+" = 2", loadVariables, "SAVE MYSQL VARIABLES TO DISK")...)
+				must(t, b.Restart(within(t)))
+				newBench(t, b.Proxy).apply(t, r)
+				wantText(t, "after a restart", b.required(t), tt.want)
+			})
+		})
+	}
+}
+
+// The test writes each switch and each number in another way, and ProxySQL itself shows that this
+// changes nothing.
+func TestTheRequiredVariablesAreSetHoweverOthersAreSpelled(t *testing.T) {
+	const runtime = "SELECT * FROM runtime_global_variables WHERE variable_name LIKE 'mysql-%' ORDER BY 1"
+	const respell = "UPDATE global_variables SET variable_value = %s WHERE variable_name LIKE 'mysql-%%' AND %s"
+	for name, statements := range map[string][]string{
+		"digits": {fmt.Sprintf(respell, "variable_value = 'true'", "variable_value IN ('true', 'false')")},
+		"upper case": {fmt.Sprintf(respell, "UPPER(variable_value)", "variable_value IN ('true', 'false')"),
+			fmt.Sprintf(respell, "'0' || variable_value || '.0'", "variable_name LIKE '%timeout%' AND variable_value GLOB '[1-9]*'")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onProxies(t, func(t *testing.T, b *bench) {
+				before := table(t, b.Proxy, runtime)
+				sqlExec(t, b.Proxy, append(statements, loadVariables)...)
+				wantText(t, "the runtime values", table(t, b.Proxy, runtime), before)
+				b.apply(t, route(5, "db1:3306", topology.Open))
+				wantText(t, "after the first route", b.required(t), requiredVariables)
+			})
+		})
+	}
 }
 
 func TestVariablesThatRemoraMustNotLoadAreOnlyPrinted(t *testing.T) {

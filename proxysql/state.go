@@ -23,6 +23,7 @@ type state struct {
 	// limit is max_num_online_servers of the writer hostgroup in memory and
 	// runtime; -1: no row.
 	limit, runtimeLimit int
+	hasOwnLimit         bool // Remora has created that row. Unlike the epoch, it survives a restart.
 	claims              []claim
 	pending             []string // rows of other hostgroups that the next LOAD would change
 }

@@ -61,7 +61,7 @@ func (a *Admin) statusOf(t *task) topology.Proxy {
 	s, route, hg := t.state, t.route, t.hg
 	if t.observes {
 		p := a.describe(s, route, hg, nil)
-		p.IsEmpty = len(s.memory)+len(s.runtime) == 0
+		p.IsEmpty, p.WasManaged = len(s.memory)+len(s.runtime) == 0, s.epoch > 0 || s.hasOwnLimit
 		isForwarding := func(r row) bool { return r.Hostgroup == hg.Writer && r.Status.routed() && forwards(route, r) }
 		if p.Writer == "" && slices.ContainsFunc(s.runtime, isForwarding) { // a released standby has no epoch
 			p.Writer, p.Mode = route.Writer, topology.Open

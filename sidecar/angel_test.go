@@ -312,7 +312,7 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	d := startDaemon(t, l)
 	f := newFollower()
 	cutoff, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
-		Timeout: topology.Duration(10 * time.Second)}}, d.admin, f.log)
+		Timeout: topology.Duration(10 * time.Second)}}, d.admin, "", f.log)
 	lab.Must(t, err)
 	f.ports.Cutoff = cutoff
 	f.ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
@@ -371,7 +371,7 @@ func TestAFrozenProxyIsStoppedWithItsAngel(t *testing.T) {
 func (d daemon) stop(t *testing.T) (proxy.CutoffResult, error) {
 	t.Helper()
 	methods := []config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile, Timeout: topology.Duration(10 * time.Second)}}
-	l, err := proxy.NewCutoff(methods, "127.0.0.1:1", slog.New(slog.DiscardHandler))
+	l, err := proxy.NewCutoff(methods, "127.0.0.1:1", "", slog.New(slog.DiscardHandler))
 	lab.Must(t, err)
 	return l.Disconnect(context.Background(), "main", nil)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/session"
@@ -134,6 +135,10 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 	route.Cluster = name
 	c := e.expected(route)
 	c.Paused, c.Observed = state.PauseOf(name).Current(time.Now()), e.specs().Observes(state, name)
+	c.KeepsSettings, c.AwaitsConsent = state.Keeping(name)
+	c.Starts = xslices.Map(state.Clusters[name].Records, func(r model.Record) model.Record {
+		return model.Record{Addr: r.Addr, Names: r.Names, UnsafeStart: r.UnsafeStart, Undo: r.Undo}
+	})
 	c.OldPassword, c.AllowsAll = state.Clusters[name].OldPassword(), len(e.cfg.Current().Discovery.Allow) == 0
 	if recorded := state.Clusters[name].PasswordDigest; recorded != "" && e.ports.Passwords != nil && !c.Observed {
 		if own, _ := e.ports.Passwords(name); own != recorded { // the change has not begun yet

@@ -39,7 +39,7 @@ func (p *problemFleet) Examine(_ context.Context, a topology.Addr) doctor.Server
 	defer p.mu.Unlock()
 	return doctor.Server{Addr: a, Variables: map[string]string{"sync_binlog": p.sync[a]},
 		State: &topology.State{Flavor: "mariadb", ReportedAs: a, ServerID: uint32(a[0]), LogBin: true,
-			LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDStrict: true}}
+			LogReplicaUpdates: true, BinlogFormat: "ROW", GTIDStrict: true, MayLoseCommits: p.sync[a] != "1"}}
 }
 
 // Do sets sync_binlog, which is the only problem of the servers.

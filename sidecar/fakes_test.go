@@ -34,8 +34,9 @@ func newFollowerIn(mode policy.Mode) follower {
 	cfg := config.Default()
 	cfg.Node = "n1"
 	cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1"}, {Name: "n2", API: "n2:1"}, {Name: "n3", API: "n3:1"}}
+	cfg.Policy.Durability = policy.Async // the servers of these tests have no semi-sync
 	cfg.Clusters = map[string]config.Cluster{"main": {
-		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: policy.Default(),
+		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: cfg.Policy,
 		Mode: mode,
 	}}
 	f := follower{raft: fake.NewRaft("n2"), proxy: &fake.Proxy{}, peer: &fake.Peer{GrantsLease: true},

@@ -135,7 +135,8 @@ func (s *Sidecar) AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.R
 // Config returns the configuration of the clusters, with the current mode of each.
 func (s *Sidecar) Config() api.Config {
 	specs := s.Specs()
-	c := api.Config{Version: specs.Version, Clusters: map[string]policy.Cluster{}}
+	c := api.Config{Version: specs.Version, Clusters: map[string]policy.Cluster{},
+		Defaults: new(s.cfg.Current().ClusterFile().Defaults(specs.Clusters))}
 	for name, spec := range specs.Clusters {
 		spec.Mode = policy.Manage
 		if s.observes(name) {

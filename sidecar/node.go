@@ -113,6 +113,22 @@ func (s *Sidecar) SetWritable(ctx context.Context, cluster string, r api.Writabl
 	return d.SetWritable(ctx, r)
 }
 
+// ConfirmData ends the doubts about a server.
+func (s *Sidecar) ConfirmData(ctx context.Context, cluster string, r api.ConfirmDataRequest) error {
+	if r.Server == "" {
+		return fmt.Errorf("%w: the request must specify a server (host:port)", api.ErrBadInput)
+	}
+	ctl, err := s.controller(cluster)
+	if err != nil {
+		return err
+	}
+	server, err := ctl.PrepareConfirmation(ctx, r.Server)
+	if err != nil {
+		return err
+	}
+	return s.submit(ctx, cluster, ledger.Command{By: r.By, ConfirmData: &ledger.ConfirmData{Cluster: cluster, Server: server}})
+}
+
 // Trend returns the lag and the commit time of a cluster in the last hour.
 func (s *Sidecar) Trend(cluster string) (api.Trend, error) {
 	d, err := s.controller(cluster)

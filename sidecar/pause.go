@@ -77,14 +77,15 @@ func (s *Sidecar) Resume(ctx context.Context, cluster string, r api.ResumeReques
 	return nil
 }
 
-// Manage ends the observe mode of a cluster.
+// Manage ends the observe mode of a cluster. It is the only way into management: the leader also
+// calls it for each new cluster with `mode: manage`.
 func (s *Sidecar) Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
 	d, err := s.controller(cluster)
 	if err != nil {
 		return api.ManageReply{}, err
 	}
 	var report diagnostics.Report
-	if !r.Force && s.observes(cluster) {
+	if !r.Force && s.observes(cluster) && s.ports.Adapters(cluster).Examiner != nil {
 		if report, err = s.Examine(ctx, cluster); err != nil {
 			return api.ManageReply{}, err
 		}

@@ -49,17 +49,15 @@ func TestASidecarStartsFenced(t *testing.T) {
 	})
 }
 
-// Remora may never be able to manage a cluster. But a node without a ledger may have lost its disk.
+// A new cluster may fail the checks. But a node without a ledger may have lost its disk.
 func TestAClusterThatWasNeverRoutedIsNotFenced(t *testing.T) {
-	for _, c := range []struct{ hasLedger, isManageable, isFenced bool }{
+	for _, c := range []struct{ hasLedger, wasManaged, isFenced bool }{
 		{true, true, false}, {true, false, false}, {false, false, false}, {false, true, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()
 			f.peer.Set(false)
-			if !c.isManageable {
-				f.local.ReadsManageable = func(string) bool { return false }
-			}
+			f.proxy.Now.WasManaged = c.wasManaged
 			after := f.start(t)
 			if !c.hasLedger {
 				f.raft.Mu.Lock()

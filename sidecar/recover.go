@@ -51,13 +51,13 @@ func (n *StoppedNode) CheckBackup(state *ledger.State) error {
 
 // Recover makes this node the only voter of a new fleet that continues a ledger. See
 // [ledger.State.Recovered]. It returns the directory to which it has moved the old log.
-func (n *StoppedNode) Recover(state *ledger.State, source, by string) (fleet, old string, err error) {
+func (n *StoppedNode) Recover(state *ledger.State, source, by string, revoked []string) (fleet, old string, err error) {
 	id, old, err := n.Reset(time.Now())
 	if err != nil {
 		return "", "", fmt.Errorf("move the old log: %w", err)
 	}
 	self := n.cfg.Self()
-	next := state.Recovered(ledger.Recovery{Fleet: newFleetID(), Source: source, By: by, At: time.Now(),
+	next := state.Recovered(ledger.Recovery{Fleet: newFleetID(), Source: source, By: by, At: time.Now(), Revoked: revoked,
 		Node: ledger.Node{Name: self.Name, ID: id, Raft: self.Raft, API: self.API, Proxy: !self.Witness}})
 	if err := n.Seed(next, self.Raft); err != nil {
 		return "", old, fmt.Errorf("the old Raft log was moved to %s, but the recovered ledger could not be saved: "+

@@ -100,13 +100,9 @@ func (r *reloader) compare(report fileReport) fileReport {
 		report.undefined = config.Undefined(specs.Clusters, cfg.Definitions())
 		report.unlisted = cfg.UnlistedSources(specs.Clusters)
 	}
-	clusters, err := config.LoadClusters(cfg.File)
-	if err != nil {
-		clusters = cfg.Clusters
-	}
-	if len(clusters) > 0 && specs.Version > 0 {
-		report.differences = policy.Compare(specs.Clusters, policy.KeepPairings(specs.Clusters, clusters))
-		if r.isUnedited(clusters, len(report.differences) == 0, specs.Version > 1) {
+	if file := cfg.ClusterFile(); len(file.Written) > 0 && specs.Version > 0 {
+		report.differences = policy.Compare(specs.Clusters, file.For(specs.Clusters, nil))
+		if r.isUnedited(file.Written, len(report.differences) == 0, specs.Version > 1) {
 			report.differences = []policy.Difference{}
 		}
 	}
@@ -125,11 +121,25 @@ func (r *reloader) isUnedited(clusters map[string]policy.Cluster, matches, fleet
 	digestOf := func(raw []byte) []byte { return fmt.Appendf(nil, "%x", sha256.Sum256(raw)) }
 	file, digest := filepath.Join(r.cfg.DataDir, "known-clusters.json"), digestOf(raw)
 	stored, _ := atomicfile.Read(file)
-	if bytes.Contains(stored, digest) || bytes.Contains(stored, digestOf(ledger.LegacyClusters(raw))) {
-		return true
+	earlier := withEarlierDefaults(clusters)
+	for _, form := range [][]byte{raw, earlier, ledger.LegacyClusters(earlier)} {
+		if bytes.Contains(stored, digestOf(form)) {
+			return true
+		}
 	}
 	isNew := matches || (len(stored) == 0 && fleetChanged)
 	return isNew && atomicfile.WriteVolatileJSON(file, 0o600, string(digest)) == nil
+}
+
+// withEarlierDefaults encodes the clusters of a file as c39fbaf1 did for its stored digest.
+func withEarlierDefaults(written map[string]policy.Cluster) []byte {
+	earlier := policy.Cluster{Mode: policy.Manage, Policy: policy.Policy{Durability: policy.Async, WaitCount: 1}}
+	clusters := map[string]policy.Cluster{}
+	for name, c := range written {
+		clusters[name] = c.Completed(earlier)
+	}
+	raw, _ := json.Marshal(clusters) // all settings can be encoded
+	return raw
 }
 
 // reload applies the local settings of the file. After an error nothing has changed.

@@ -106,6 +106,7 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 		return err
 	}
 	defer openServers(&ports, passwords, log)()
+	ports.Commands = hooks.Runner{DataDir: cfg.DataDir}
 	started(&ports)
 	s := New(cfg, ports, log, version)
 	s.webhooks, passwords.specs = webhooks, s.Specs
@@ -229,7 +230,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 	if err != nil {
 		return err
 	}
-	ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, log)
+	ports.Cutoff, err = proxy.NewCutoff(cfg.ProxySQL.Fencing, cfg.ProxySQL.Admin, cfg.DataDir, log)
 	if err != nil {
 		return err
 	}
@@ -252,7 +253,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 // openServers sets the ports that change servers. The returned function closes their connections.
 func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
-	ports.Commands, ports.Passwords = hooks.Runner{}, passwords.digests
+	ports.Passwords = passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
 	ports.ReadSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View {
 		prober := probe.New(a, passwords.current.Load().adapter("", spec), "", nil)

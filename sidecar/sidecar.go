@@ -100,11 +100,6 @@ func (s *Sidecar) build() {
 	s.greeter = &greeter{cfg: &s.cfg, raft: s.ports.Consensus, greet: s.ports.Greet, leading: s.leading, log: s.log,
 		isLed: func() bool { return s.lease.Left() > s.cfg.Lease.TTL.D()/2 }, changed: s.updateMembers, retire: s.close}
 	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
-	s.local.ReadsManageable = func(cluster string) bool {
-		return slices.ContainsFunc(s.observer.Views(s.observer.Servers(cluster)), func(v topology.View) bool {
-			return v.State != nil && v.State.Group == ""
-		})
-	}
 	s.local.RoundTrip = func(a topology.Addr) time.Duration {
 		return (&topology.Server{Views: s.observer.Views([]topology.Addr{a})}).RoundTrip().D()
 	}
@@ -139,7 +134,7 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
-			Adapters: p.Adapters, Passwords: p.Passwords, ReadSeed: p.ReadSeed,
+			Adapters: p.Adapters, Passwords: p.Passwords, ReadSeed: p.ReadSeed, Manage: s.Manage,
 			IsUntrusted: func(_ string, a topology.Addr) bool {
 				return !s.cfg.Current().Lists(a)
 			},

@@ -159,7 +159,8 @@ func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
 func (s *Sidecar) clusterStatus(name string, cl ledger.Cluster, t *leader.Term) api.ClusterStatus {
 	desired, now, state := cl.Desired(), time.Now(), s.ports.Consensus.LastKnown()
 	cs := api.ClusterStatus{
-		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode, Recovery: s.openRecovery(name, cl),
+		Name: name, Epoch: desired.Epoch, Primary: desired.Writer, Mode: desired.Mode,
+		Recovery: s.openRecovery(name, cl).WithoutHookTexts(),
 		Findings: []model.Finding{}, FailoverBlockers: []model.Refusal{},
 		Failover:   s.Specs().Clusters[name].Policy.Failover,
 		Durability: s.Specs().Clusters[name].Policy.Durability, Last: lastRecovery(cl), Downtimes: running(cl.Downtimes, now),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -18,11 +19,15 @@ func (r *Runner) command(ctx context.Context, args []string, file string, limit 
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "{file}", file)
 	}
-	out := hooks.Runner{}.Run(ctx, hooks.Command{Args: args, Timeout: limit,
-		Env: append(environ(r.cfg.Env, r.token()), "REMORA_FILE="+file)})
-	text := redact(out.Output, r.token())
-	if out.Err != nil {
-		return text, fmt.Errorf("%s: %w", strings.Join(args, " "), out.Err)
+	out := hooks.Runner{DataDir: r.cfg.DataDir}.Run(ctx, hooks.Command{Args: args, Timeout: limit,
+		Name: "template-" + filepath.Base(r.cfg.Destination),
+		Env:  append(environ(r.cfg.Env, r.token()), "REMORA_FILE="+file)})
+	text, err := redact(out.Output, r.token()), out.Err
+	if r.cfg.HidesOutput {
+		text, err = "", out.Failure()
+	}
+	if err != nil {
+		return text, fmt.Errorf("%s: %w", hooks.Program(args), err)
 	}
 	return text, nil
 }

@@ -38,6 +38,10 @@ type Config struct {
 	// CheckTimeout and ReloadTimeout limit the commands; 0: DefaultCommandTimeout.
 	CheckTimeout  time.Duration
 	ReloadTimeout time.Duration
+	// HidesOutput keeps the output of the commands out of the status and the log, because it can quote
+	// a password in the file. After a failure it is saved in DataDir, unless that is empty.
+	HidesOutput bool
+	DataDir     string
 	// Prefix is the KV folder of all clusters; empty: DefaultPrefix. The shipped templates read it
 	// from REMORA_CONSUL_PREFIX.
 	Prefix string

@@ -363,12 +363,23 @@ func TestNoCredentialsOfTheEnvironment(t *testing.T) {
 func TestSentencesAreBoundAndRedacted(t *testing.T) {
 	b := newBench(t)
 	b.kv.set("mysql/master/main/remora", first())
-	b.cfg.Check = []string{"/bin/sh", "-c", "exit 1", strings.Repeat("ü", 200), token, strings.Repeat("x", 5000)}
+	b.cfg.Check = []string{"/" + strings.Repeat("ü", 200) + token + strings.Repeat("x", 5000)}
 	b.run()
 	s := b.awaits(templates.BadCheck)
 	n := utf8.RuneCountInString(s.Message)
 	if n > 501 || strings.Contains(s.Message, token) || !strings.Contains(s.Message, "***") {
 		t.Errorf("%d characters: %s", n, s.Message)
+	}
+}
+
+func TestASidecarShowsNeitherTheArgumentsNorTheOutputOfACommand(t *testing.T) {
+	b := newBench(t)
+	b.kv.set("mysql/master/main/remora", first())
+	b.cfg.Check, b.cfg.HidesOutput, b.cfg.DataDir = []string{"/bin/sh", "-c", "echo hunter2; exit 1"}, true, t.TempDir()
+	b.run()
+	s := b.awaits(templates.BadCheck)
+	if strings.Contains(s.Message+s.Output, "hunter2") || !strings.Contains(s.Message, b.cfg.DataDir) {
+		t.Errorf("%+v", s)
 	}
 }
 

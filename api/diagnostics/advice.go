@@ -20,6 +20,8 @@ type Remedy string
 // The remedies.
 const (
 	GrantPrivileges   Remedy = "grant_privileges"
+	RevokePrivileges  Remedy = "revoke_privileges"
+	ConvertTable      Remedy = "convert_table"
 	RemoveLimits      Remedy = "remove_limits"
 	SetVariables      Remedy = "set_variables"
 	ChangeSource      Remedy = "change_source"
@@ -36,7 +38,7 @@ const (
 // ServerRemedies lists every kind of statements for database servers.
 func ServerRemedies() []Remedy {
 	return []Remedy{GrantPrivileges, RemoveLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
-		InstallPlugin, ReloadTLS}
+		InstallPlugin, ReloadTLS, RevokePrivileges, ConvertTable}
 }
 
 // ProxyRemedies lists every kind of statements for ProxySQL.

@@ -295,8 +295,7 @@ func (c *conversion) discover(x cluster) *setup.Cluster {
 	}
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
-		c.warn("Remora could not read cluster %s (%s). If it uses semi-sync, set `durability: semi_sync` in its policy.",
-			x.name, first)
+		c.warn("Remora could not read cluster %s (%s). List all its servers in `seeds`.", x.name, first)
 		return nil
 	}
 	found.Close()

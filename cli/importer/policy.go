@@ -162,7 +162,7 @@ func (c *conversion) hooks() {
 	}
 	if len(lists) > 0 {
 		c.Steps = append(c.Steps, "Review the hooks. They run with the limited permissions of Remora's service. Remora "+
-			"kills a hook after 10 s unless you change policy.hooks.timeout. API users can read the hook commands, so "+
+			"kills a hook after 10 s unless you change policy.hooks.timeout. Local users can see a running command, so "+
 			"move any passwords from the commands into files. See docs/optional/hooks.md.")
 	}
 	for _, hook := range lists[policy.BeforeFailover] {

@@ -18,6 +18,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/textfile"
@@ -68,16 +69,9 @@ func (c *Cluster) Accounts(name, host string) accounts.New {
 		Servers: xslices.Map(c.Servers, func(s *Server) *topology.State { return s.state })}
 }
 
-// Durability is the chosen one. Without a choice, it is semi_sync if the cluster uses semi-sync,
-// and has enough replicas to keep using it after a failover.
+// Durability is the chosen one, or else the default.
 func (c *Cluster) Durability() string {
-	if c.ChosenDurability != "" {
-		return c.ChosenDurability
-	}
-	if c.UsesSemiSync {
-		return "semi_sync"
-	}
-	return "async"
+	return cmp.Or(c.ChosenDurability, string(policy.Default().Durability))
 }
 
 // NewFleet returns the files of the first node of a fleet that observes the cluster.
@@ -85,8 +79,7 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 	files := Files{Dir: p.Dir, Contents: map[string]string{
 		"secret": access.NewSecret() + "\n", "mysql": f.Accounts.Password + "\n",
 		"replication": f.Accounts.ReplicationPassword + "\n",
-		AccountsFile: fmt.Sprintf("-- Run this on the primary, %s. Never run it on a replica.\n%s;\n", c.Servers[0].Addr,
-			strings.Join(f.Accounts.Statements(), ";\n")),
+		AccountsFile:  accountsText(f.Accounts),
 	}}
 	secret := func(name string) *yaml.Node { return inline(map[string]string{"file": filepath.Join(p.Dir, name)}) }
 	file := NewDocument("Written by `remora init`. For all settings, see docs/reference/configuration.md.")
@@ -212,7 +205,7 @@ func (f Files) ForNode(self config.Node, p Place) (Files, error) {
 	} else {
 		set(doc, "join", inline(append(xslices.Map(cfg.Nodes, func(n config.Node) string { return n.API }), cfg.Join...)))
 		cfg.Nodes = []config.Node{self}
-		remove(doc, "clusters", "mode", "policy") // the fleet has them
+		remove(doc, "clusters") // the fleet has them; new clusters inherit `mode` and `policy`
 	}
 	set(doc, "nodes", xslices.Map(cfg.Nodes, nodeEntry))
 	if files.place(doc, p); self.Witness {

@@ -4,7 +4,6 @@ config:
     main:
       seeds: ["db-0.db:3306", "db-1.db:3306", "db-2.db:3306"]
       hostgroups: {writer: 10, reader: 20}
-      policy: {durability: semi_sync}
   discovery:
     allow: ["db-?.db"]
 proxysql:

@@ -15,7 +15,7 @@ mysql:
 proxysql:
   admin: 127.0.0.1:6032
   password: {file: /etc/remora/proxysql}
-policy: {durability: semi_sync}
+policy: {anti_flap: 30m}
 clusters:
   main:
     seeds: [10.0.1.21:3306, 10.0.1.22:3306, 10.0.1.23:3306]
@@ -24,4 +24,4 @@ clusters:
     mode: observe
     seeds: [10.0.1.31:3306]
     hostgroups: {writer: 30, reader: 40}
-    policy: {durability: async}
+    policy: {failover: manual}

@@ -8,6 +8,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // In observe mode another tool controls the cluster. Remora monitors it, follows the changes of its
@@ -16,6 +17,12 @@ import (
 // RefuseObserved is the refusal to change a cluster in observe mode.
 func (c *Cluster) RefuseObserved() model.Refusal {
 	return *refuse.Observed(c.PrimaryAddr, c.Snapshot.Cluster).Proposing(advice.UseOtherTool.Now())
+}
+
+// WasManaged reports whether a proxy shows that Remora has routed an observed cluster with a former
+// ledger.
+func (c *Cluster) WasManaged() bool {
+	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.WasManaged })
 }
 
 // RefuseInactive returns the reason why Remora does nothing on its own in this cluster; nil if it

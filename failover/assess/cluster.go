@@ -163,6 +163,7 @@ func Of(input *model.Input) *Cluster {
 	for _, s := range c.Servers {
 		s.Errant, s.Integrity = c.errant(s), c.integrityOf(s, c.taints)
 	}
+	c.updateDoubts()
 	return c
 }
 

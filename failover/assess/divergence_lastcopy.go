@@ -30,6 +30,8 @@ func (c *Cluster) WhyUnidentifiedRows(s *Server) *reason.Reason {
 		return reason.New(model.LogWasTruncated.String())
 	case lacking != nil:
 		return say.PrimaryMayLackRows.Reason(c.PrimaryAddr, lacking.Origin(), lacking.Reason)
+	case c.MayHaveSkippedChanges(c.Primary):
+		return reason.Newf("it may have rows that the primary lacks, because %s", c.WhyDoubted(c.Primary))
 	case s.Record.Cloning == nil && // a clone deletes the history together with the data
 		(isRecorded(model.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, s)):
 		return say.HistoryLacksOwnWrites.Reason()

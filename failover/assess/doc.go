@@ -14,6 +14,7 @@
 //   - fencing: Can an old primary still get or commit writes?
 //   - loss, guarantee: Which transactions has a primary lost, and which would a promotion lose?
 //   - integrity: Does a server have the rows that its GTIDs claim?
+//   - doubts: Has a person's step, an error or a missing table put that in doubt?
 //   - divergence: What does only one server have, and has Remora saved it?
 //   - writability: Does the primary commit, and may a read-only one become writable again?
 //   - probes: Who can reach a server, and why do the others fail?

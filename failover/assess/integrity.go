@@ -43,7 +43,7 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 	}
 	for _, name := range primary.Databases {
 		at, wasDropped := here.Dropped[name]
-		if !wasDropped || slices.Contains(here.Databases, name) {
+		if !wasDropped || slices.Contains(here.Databases, name) || c.Policy.OptionalTables.MatchAllOf(name) {
 			continue
 		}
 		mayBeReplicated := at.Sub(primary.Dropped[name]) <= relatedDrops
@@ -90,7 +90,8 @@ func (c *Cluster) missingDatabases(a, reference topology.Addr) (names []string, 
 	for _, t := range references {
 		for _, name := range t.Databases {
 			// This prefix marks a directory that is no database, such as lost+found.
-			if _, exists := slices.BinarySearch(here.Databases, name); !exists && !strings.HasPrefix(name, "#mysql50#") {
+			isNeeded := !strings.HasPrefix(name, "#mysql50#") && !c.Policy.OptionalTables.MatchAllOf(name)
+			if _, exists := slices.BinarySearch(here.Databases, name); !exists && isNeeded {
 				names, holders = append(names, name), append(holders, t.Server)
 			}
 		}
@@ -226,7 +227,7 @@ func (c *Cluster) MayDonate(r *Server) bool {
 	if !r.Replicates() || c.Downtime(r.Addr) != nil || r.IsDelayed() {
 		return false
 	}
-	return !r.IsTainted() && r.Channel().Filters == "" && r.Errant.Empty()
+	return !r.IsTainted() && r.Channel().Filters == "" && r.Errant.Empty() && c.WhyDoubted(r) == nil
 }
 
 // TrustsHistories reports whether a difference between GTID sets prevents a promotion or a move.

@@ -23,14 +23,17 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 		return nil
 	}
 	to := c.Server(c.Intent.To)
+	var lost []model.LostPart
+	if why := c.WhyDoubted(to); why != nil {
+		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: why.String(), IsDoubt: true})
+	}
 	if c.Intent.Positions {
-		return c.lossWithoutGTID(c.Intent)
+		return append(c.lossWithoutGTID(c.Intent), lost...)
 	}
 	if !to.WasRead() || (c.Intent.Kind == model.KindSwitchover && c.handedOver(to)) {
-		return nil
+		return lost
 	}
 	guarantee := c.Guarantee(to)
-	var lost []model.LostPart
 	for _, s := range c.Servers {
 		if s.Addr == c.Intent.To || s.state == nil || s.state.Group != "" || s.Record.Cloning != nil {
 			continue

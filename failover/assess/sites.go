@@ -36,7 +36,9 @@ func (c *Cluster) firstSite() model.Site {
 	switch other := c.OtherSite(); {
 	case follows && !isWritable:
 		return model.Site{State: model.SiteStandby, Message: say.ServersFollowUpstream}
-	case c.Upstream.Site == "" || c.Observed:
+	case c.Upstream.Site == "" || (c.Observed && !c.AwaitsChecks):
+		return configured
+	case c.AwaitsChecks && !isWritable && c.Upstream.Role == policy.RoleStandby && !c.WasManaged():
 		return configured
 	case !isWritable || other == nil:
 		return asking

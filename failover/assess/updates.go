@@ -26,6 +26,8 @@ func (c *Cluster) updateRecords() {
 		r := s.Record
 		r.Undo = r.Undo.Filter(func(u model.Undo) bool { return !c.isUndone(s, u) })
 		c.updateEvents(s)
+		updateTLS(s, r)
+		updateStart(s, r)
 		if s == c.Primary {
 			c.updatePrimary(r)
 			continue
@@ -94,12 +96,12 @@ func (c *Cluster) endOf(h *model.PrimaryChange) time.Time {
 }
 
 // ChangedRecords returns the records that differ from those in the ledger. A failover needs the
-// records from before the failure. So there are none during a recovery, and only a few
+// records from before the failure. So only doubts change during a recovery, and only a few facts
 // without a reading of the primary. The readings of the `unsettled` servers may show the middle
 // of a step, and so raise no taint. For the primary, such a reading counts as none.
 func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Record) {
 	if c.Intent != nil {
-		return nil
+		return c.changedDoubts()
 	}
 	if !c.Primary.Fresh() || slices.Contains(unsettled, c.PrimaryAddr) {
 		return c.changedWithoutPrimary()
@@ -119,13 +121,30 @@ func (c *Cluster) ChangedRecords(unsettled ...topology.Addr) (changed []model.Re
 	return changed
 }
 
-// changedWithoutPrimary returns the records of new acknowledgers, and of old primaries that were
-// found fenced. Both facts only make Remora more careful.
+// changedDoubts returns the records of the ledger with the doubts that have changed.
+func (c *Cluster) changedDoubts() (changed []model.Record) {
+	for _, s := range c.Servers {
+		if r := c.Records.Of(s.Addr); s != c.Primary && !reflect.DeepEqual(r.Doubts, s.Record.Doubts) {
+			r.Doubts = s.Record.Doubts
+			changed = append(changed, r)
+		}
+	}
+	return changed
+}
+
+// changedWithoutPrimary returns the records of new acknowledgers, of old primaries that were found
+// fenced, of unsafe starts, of doubted servers, and of changed TLS options. These facts only make
+// Remora more careful.
 func (c *Cluster) changedWithoutPrimary() (changed []model.Record) {
 	for _, s := range c.Servers {
 		r := c.Records.Of(s.Addr)
 		if s.Acknowledges(c.PrimaryAddr).Answer == Yes && (!r.Acks.May || r.Acks.Until != nil) {
 			r.MarkAsAcknowledger(s.Record.KnownRestart())
+		}
+		r.TLS = s.Record.TLS
+		updateStart(s, &r)
+		if !reflect.DeepEqual(r.Doubts, s.Record.Doubts) || s.Record.Watch.BootID == "" {
+			r.Doubts, r.Watch, r.Manual = s.Record.Doubts, s.Record.Watch, s.Record.Manual
 		}
 		if updateSurvival(s, &r); !reflect.DeepEqual(r, c.Records.Of(s.Addr)) {
 			changed = append(changed, r)

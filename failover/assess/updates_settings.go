@@ -73,7 +73,7 @@ func (c *Cluster) mayHaveStopped(s *Server) bool {
 	hasFailed := slices.ContainsFunc(c.Attempts.Of(model.OwnerRepair), func(t model.Attempt) bool {
 		return t.Step.Target == s.Addr && t.Failed() && s.Channel().Source != c.PrimaryAddr
 	})
-	wasLeftStopped := hasFailed || r.Undo.Has(model.StoppedInRecovery) || s.Channel().NeverConnected
+	wasLeftStopped := hasFailed || r.Undo.Has(model.StoppedInRecovery) || c.IsLeftUnstarted(s)
 	isBeingStarted := r.Manual.Action == model.MoveStart || c.HasPendingStatement(s)
 	isBeingChanged := r.Cloning != nil || c.IsMoving(s.Addr) || c.ActiveRejoin(s.Addr) != nil
 	return wasLeftStopped || isBeingStarted || isBeingChanged

@@ -67,6 +67,9 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	if k.server.IsRelaxed() && !k.server.HasRestartedWhileRelaxed() {
 		k.step.Limits.KeptRelaxedIn = k.server.BootID()
 	}
+	if step.Kind == model.Repoint {
+		k.step.TLS = c.TLSFor(k.server)
+	}
 	var refusal *model.Refusal
 	if step.Kind.Info().Executor == model.ByServers {
 		refusal = k.server.RefuseGroupMember()

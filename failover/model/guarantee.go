@@ -46,7 +46,7 @@ func (w Waived) IsMoreThanPostponement() bool {
 // keepingData are the other rules whose waiver cannot lose an acknowledged transaction.
 var keepingData = []string{RuleTooFewReplicas, "binlog_format", "channels", "data_center", "delayed", RuleDowntime,
 	RuleLag, "must_not", "promotion", RuleProxies, "region", "replication_account", RuleSemiSyncPlugin, RuleSources,
-	RuleStoppedManually, "users", RuleVersion, RuleWrites}
+	RuleDoubted, RuleStoppedManually, "users", RuleVersion, RuleWrites}
 
 // Guarantee indicates whether every acknowledged transaction is on the new primary. Each statement
 // about the loss of a recovery comes from it. The zero value guarantees nothing.

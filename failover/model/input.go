@@ -47,6 +47,13 @@ type Committed struct {
 	Paused *Paused `json:"paused,omitempty"`
 	// Observed is true if another tool controls the cluster, so that Remora changes nothing.
 	Observed bool `json:"observed,omitempty"`
+	// AwaitsChecks is true if Remora observes the cluster only until it passes the checks.
+	AwaitsChecks bool `json:"awaits_checks,omitempty"`
+	// KeepsSettings is true if Remora may set the kept settings after a restart. For an observed
+	// cluster, it is true if `remora cluster manage` would allow that.
+	KeepsSettings bool `json:"keeps_settings,omitempty"`
+	// AwaitsConsent is true if Remora manages the cluster, and that command would still allow it.
+	AwaitsConsent bool `json:"awaits_consent,omitempty"`
 	// Rescued lists the saved transactions, the newest last.
 	Rescued []Rescued `json:"rescued,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
@@ -57,6 +64,8 @@ type Committed struct {
 	EverListed []topology.Addr `json:"ever_listed,omitempty"`
 	// Consumers have registered as replicas, but never answered as servers. They are not in Snapshot.
 	Consumers []topology.Addr `json:"consumers,omitempty"`
+	// LacksDoubts is true until the data format of the fleet can store doubts.
+	LacksDoubts bool `json:"lacks_doubts,omitempty"`
 }
 
 // PastRecoveries is what decisions need of the history of a cluster.
@@ -96,6 +105,8 @@ type Samples struct {
 	Heartbeats  Heartbeats   `json:"heartbeats,omitzero"`
 	// OwnTables is set only for the decision about one clone.
 	OwnTables *OwnTables `json:"-"`
+	// TableNames is the last comparison of the names of tables.
+	TableNames TableNames `json:"table_names,omitzero"`
 	// Upstream describes the servers outside of the cluster that it follows, or may follow.
 	Upstream Upstream `json:"upstream,omitzero"`
 	// FailedQueries are the queries of the policy that have failed.
@@ -124,6 +135,8 @@ type LeaderMemory struct {
 	FirstSeen      FirstSeen       `json:"first_seen,omitzero"`
 	// Claims are the transactions of replicas that the leader has not found on the primary yet.
 	Claims []Claim `json:"claims,omitempty"`
+	// FailedChecks are the reasons why the last attempt to manage a new cluster was refused.
+	FailedChecks []Refusal `json:"failed_checks,omitempty"`
 }
 
 // FailedQuery describes why the queries of the policy have failed on a server.

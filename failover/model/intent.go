@@ -295,7 +295,7 @@ type HookResult struct {
 	Hook policy.HookPoint `json:"hook"`
 	// Number is the position among the hooks of this point, counted from 1.
 	Number int `json:"number"`
-	// Command identifies the command of the hook.
+	// Command names the command in the configuration file, such as "commands.page".
 	Command string `json:"command"`
 	// Started is when the hook started.
 	Started time.Time       `json:"started"`
@@ -304,7 +304,8 @@ type HookResult struct {
 	Node string `json:"node"`
 	// Exit is the exit code; -1 if it did not start or was killed.
 	Exit int `json:"exit"`
-	// Output contains stdout and stderr. The middle of a long text is omitted.
+	// Output contains stdout and stderr. The middle of a long text is omitted. Only the routes for
+	// recoveries have it, and only for the role operate.
 	Output string `json:"output,omitempty"`
 	// Error is empty if the hook succeeded.
 	Error string `json:"error,omitempty"`
@@ -312,6 +313,20 @@ type HookResult struct {
 
 // String returns the name of the hook: "hook before_failover 1".
 func (r HookResult) String() string { return fmt.Sprintf("hook %s %d", r.Hook, r.Number) }
+
+// WithoutHookTexts returns the recovery as the role read may see it; nil for nil. The output of a
+// hook can have passwords and rows, and earlier releases have stored its whole command line.
+func (r *Recovery) WithoutHookTexts() *Recovery {
+	if r == nil || len(r.Hooks) == 0 {
+		return r
+	}
+	public := *r
+	public.Hooks = slices.Clone(r.Hooks)
+	for n := range public.Hooks {
+		public.Hooks[n].Command, public.Hooks[n].Output = "", ""
+	}
+	return &public
+}
 
 // Acknowledgement records that an operator has seen a recovery.
 type Acknowledgement struct {

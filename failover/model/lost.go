@@ -26,6 +26,8 @@ type LostPart struct {
 	Within topology.Duration `json:"within,omitempty"`
 	// IsUnacknowledged is true if no client knows these transactions to be committed.
 	IsUnacknowledged bool `json:"is_unacknowledged,omitempty"`
+	// IsDoubt is true if the tables of the new primary may lack what its history has.
+	IsDoubt bool `json:"is_doubt,omitzero" feature:"doubts"`
 }
 
 func (x LostPart) String() string { return x.Message }
@@ -69,6 +71,8 @@ func (r *Recovery) lossInWords() Loss {
 	case !set.Empty():
 		return Loss{Summary: "possibly about " + phrase.Count(set.Count(), "transaction"), HasLoss: true,
 			Certainty: CertaintyPossible}
+	case slices.ContainsFunc(r.Lost, func(x LostPart) bool { return x.IsDoubt }):
+		return Loss{Summary: "possibly rows or tables that the new primary lacked", HasLoss: true, Certainty: CertaintyPossible}
 	case r.MayHaveLost():
 		return Loss{Summary: "possibly the last transactions", HasLoss: true, Certainty: CertaintyPossible}
 	}

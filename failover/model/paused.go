@@ -126,8 +126,12 @@ type ManagePlan struct {
 	Warnings []string `json:"warnings"`
 }
 
-// Add adds a reason why the request is refused.
-func (p *ManagePlan) Add(no *Refusal) { p.Refusals = append(p.Refusals, *no) }
+// Add adds a reason why the request is refused, unless it is nil.
+func (p *ManagePlan) Add(no *Refusal) {
+	if no != nil {
+		p.Refusals = append(p.Refusals, *no)
+	}
+}
 
 // ManageChange is one change in a proxy or on a server.
 type ManageChange struct {

@@ -34,6 +34,8 @@ type Readiness struct {
 	Outage Estimate `json:"outage,omitzero"`
 	// Obstacles are the reasons why a failover would not work.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
+	// Risks are the places where a condition of the promises is not met. They prevent no failover.
+	Risks []Risk `json:"risks,omitempty"`
 	// Warnings name what may become an obstacle, such as a certificate that expires soon.
 	Warnings []string `json:"warnings,omitempty"`
 	// PreflightAt is when the oldest test on a server began. It is omitted if a test is missing.

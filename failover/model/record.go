@@ -52,10 +52,14 @@ type Record struct {
 	Held Threads `json:"held,omitzero"`
 	// StartedIdle is true if the server has started without replication, so nobody has stopped it.
 	StartedIdle bool `json:"started_idle,omitempty"`
+	// UnsafeStart is set if the present run of the server began with unsafe settings.
+	UnsafeStart UnsafeStart `json:"unsafe_start,omitzero" feature:"kept_settings"`
 	// Manual is what an operator's last move has left.
 	Manual ManualState `json:"manual,omitzero"`
 	// HasOldPassword is true if the server may still use an earlier replication password.
 	HasOldPassword bool `json:"has_old_password,omitempty"`
+	// TLS is how the server encrypted its replication when it was last a replica.
+	TLS topology.ChannelTLS `json:"tls,omitzero" feature:"replication_tls"`
 	// EventsDue is set from a change of the primary until the scheduled events fit the server's role.
 	EventsDue *EventsDue `json:"events_due,omitempty"`
 
@@ -63,6 +67,10 @@ type Record struct {
 	Cloning *Cloning `json:"cloning,omitempty"`
 	// Taints are the reasons why its rows may differ from what its GTID set claims.
 	Taints []Taint `json:"taints,omitempty"`
+	// Doubts are the weaker signs of that, which do not keep the server from any work.
+	Doubts Doubts `json:"doubts,omitzero" feature:"doubts"`
+	// Watch lets Remora recognize what a person changes on a replica.
+	Watch Watch `json:"watch,omitzero" feature:"doubts"`
 	// Errant are transactions that claim to be from the primary, and that the primary did not write.
 	Errant gtid.Set `json:"errant,omitzero"`
 	// WasUnsynced is true if the server failed as a primary that did not sync its commits to disk.
@@ -235,6 +243,7 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		h.Waived = in.Waived
 	}
 	l = l.WithAll(func(r *Record) {
+		r.Watch = Watch{}
 		if r.Source != "" {
 			r.Source = rec.To
 		}

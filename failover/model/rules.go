@@ -18,6 +18,7 @@ const (
 	RuleContained        = "contained"
 	RuleDivergent        = "divergent"
 	RuleDoctor           = "doctor"
+	RuleDoubted          = "doubted"
 	RuleDowntime         = "downtime"
 	RuleDurability       = "durability"
 	RuleErrant           = "errant"

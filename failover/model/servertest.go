@@ -25,6 +25,8 @@ type ServerTest struct {
 	Cause Cause `json:"cause,omitzero"`
 	// Preflight is the part of the test that runs at the interval of preflights.
 	Preflight Preflight `json:"preflight,omitzero"`
+	// Setup is the evidence for the conditions of the promises.
+	Setup ServerSetup `json:"setup,omitzero"`
 	// Replication is the reason why it refuses a login of the replication account.
 	Replication string `json:"replication,omitempty"`
 	// Untested is the reason why the leader could not test the replication account.
@@ -93,8 +95,6 @@ type Preflight struct {
 	At time.Time `json:"at"`
 	// Obstacles are the reasons why a step would fail on the server.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
-	// Risks are the settings with which the server can lose a write in spite of semi-sync.
-	Risks []string `json:"risks,omitempty"`
 	// GainsMostByRelaxing is true if MariaDB has one applier, and Remora may relax InnoDB's log too.
 	GainsMostByRelaxing bool `json:"gains_most_by_relaxing,omitempty"`
 	// Appliers is the number of threads that apply transactions there; 0: unknown.

@@ -36,7 +36,11 @@ type Step struct {
 	CurrentPosition topology.Coordinates `json:"current_position,omitzero"`
 	// SemiSync describes how to set semi-sync on Target (Promote, Repoint, SetSemiSync).
 	SemiSync *SemiSyncPlan `json:"semi_sync,omitempty"`
-	// Settings are the variables of SetVariables and ConfigureApplier.
+	// ReadsStart lets SetReadOnly first ask whether the server has started writable. The server
+	// forgets that afterwards, and no fence that clients wait for has time for the question.
+	ReadsStart bool `json:"-"`
+	// Settings are the variables of SetVariables and ConfigureApplier. RestoreSyncing sets those
+	// that still have their value from the start of the server.
 	Settings []Setting `json:"-"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before.
@@ -99,6 +103,10 @@ type Execution struct {
 	Limits Limits `json:"-"`
 	// Upstream describes the channel from the upstream.
 	Upstream *UpstreamPlan `json:"-"`
+	// TLS is how the cluster has encrypted its replication, for a Target that becomes a replica.
+	TLS topology.ChannelTLS `json:"-"`
+	// MayHaveUsedTLS is true if the ledger cannot say that. Target then uses TLS if its source has it.
+	MayHaveUsedTLS bool `json:"-"`
 	// UndoList is that of the record of Target.
 	UndoList UndoList `json:"-"`
 	// Announce commits a temporary change before the adapter makes it.

@@ -17,6 +17,7 @@ var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // healthy is the primary a with the replicas b and c.
 func healthy() *model.Input {
 	x := &model.Input{Version: model.InputVersion, Policy: policy.Default()}
+	x.Policy.Durability = policy.Async
 	x.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: noon, Observers: []string{"s1"},
 		Route:   topology.Route{Cluster: "main", Epoch: 12, Writer: "a:3306", Mode: topology.Open, At: noon.Add(-time.Hour)},
 		Proxies: []topology.Proxy{{Node: "s1", Seen: noon, Epoch: 12, Writer: "a:3306", Mode: topology.Open}}}

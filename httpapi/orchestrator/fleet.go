@@ -136,7 +136,7 @@ func (c *call) addCluster(name string, seed topology.Addr) (*Instance, error) {
 	}
 	added, err := c.client.Configure(c.ctx, api.ConfigRequest{Version: config.Version, By: by,
 		Clusters: map[string]policy.Cluster{name: {Seeds: []topology.Addr{seed}, Mode: policy.Observe,
-			Policy: policy.Default()}}})
+			Policy: config.Inherited().Policy}}})
 	if err != nil {
 		return nil, err
 	}

@@ -153,6 +153,8 @@ func (*fakeNode) Cancel(context.Context, string, api.CancelRequest) (api.CancelR
 	return api.CancelReply{}, nil
 }
 
+func (*fakeNode) ConfirmData(context.Context, string, api.ConfirmDataRequest) error { return nil }
+
 func (*fakeNode) SetWritable(context.Context, string, api.WritableRequest) (api.WritableReply, error) {
 	return api.WritableReply{}, nil
 }

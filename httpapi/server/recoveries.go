@@ -8,15 +8,25 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func recordOf(r *model.Recovery) api.RecoveryRecord {
 	return api.RecoveryRecord{Recovery: *r, Writes: r.Interruption(), Loss: r.Loss()}
 }
 
+// recoveries returns the history as the sender of a request may see it.
+func (s *server) recoveries(r *http.Request) []model.Recovery {
+	all := s.node.Recoveries()
+	if callerOf(r).role.Includes(access.Operate) {
+		return all
+	}
+	return xslices.Map(all, func(rec model.Recovery) model.Recovery { return *rec.WithoutHookTexts() })
+}
+
 // selectRecoveries returns the records that a query asks for: `cluster` and `limit`.
-func selectRecoveries(node Node, query url.Values) ([]api.RecoveryRecord, error) {
-	all := node.Recoveries()
+func selectRecoveries(all []model.Recovery, query url.Values) ([]api.RecoveryRecord, error) {
 	cluster, limit := query.Get("cluster"), len(all)
 	if text := query.Get("limit"); text != "" {
 		n, err := strconv.Atoi(text)
@@ -36,7 +46,7 @@ func selectRecoveries(node Node, query url.Values) ([]api.RecoveryRecord, error)
 
 // recovery returns the recovery whose ID is in the path of a request.
 func (s *server) recovery(r *http.Request) (model.Recovery, error) {
-	for _, rec := range s.node.Recoveries() {
+	for _, rec := range s.recoveries(r) {
 		if rec.Intent.Is(r.PathValue("id")) {
 			return rec, nil
 		}

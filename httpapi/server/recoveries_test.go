@@ -19,7 +19,7 @@ func TestRecoveriesAreSelectedByClusterAndLimit(t *testing.T) {
 	}
 	for query, want := range map[string]int{"": 4, "cluster=a": 3, "cluster=a&limit=2": 2, "limit=9": 4, "cluster=c": 0} {
 		values, _ := url.ParseQuery(query)
-		list, err := selectRecoveries(&fakeNode{recoveries: all}, values)
+		list, err := selectRecoveries(all, values)
 		if err != nil || len(list) != want {
 			t.Errorf("%q: got %d records and %v, want %d", query, len(list), err, want)
 		}
@@ -27,7 +27,7 @@ func TestRecoveriesAreSelectedByClusterAndLimit(t *testing.T) {
 			t.Errorf("%q: writes were impossible for %s", query, list[0].Writes.Took)
 		}
 	}
-	if _, err := selectRecoveries(&fakeNode{recoveries: all}, url.Values{"limit": {"0"}}); !errors.Is(err,
+	if _, err := selectRecoveries(all, url.Values{"limit": {"0"}}); !errors.Is(err,
 		api.ErrBadInput) {
 		t.Errorf("limit 0: %v", err)
 	}

@@ -175,7 +175,7 @@ func (s *server) fleetRoutes() []route {
 		// Every node has the history in its ledger, so a follower can answer without a leader.
 		{api.ListRecoveries,
 			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
-				return selectRecoveries(node, r.URL.Query())
+				return selectRecoveries(s.recoveries(r), r.URL.Query())
 			}))},
 		{api.GetReport, s.orLocally(s.patience, s.report)},
 		{api.GetRecovery, onLeader(s, func(r *http.Request, _ none) (any, error) {
@@ -255,6 +255,9 @@ func (s *server) clusterRoutes() []route {
 		{api.ReleaseCluster, onCluster(s, node.Release)},
 		{api.CancelRecovery, onCluster(s, node.Cancel)},
 		{api.SetWritable, onCluster(s, node.SetWritable)},
+		{api.ConfirmData, onLeader(s, func(r *http.Request, q api.ConfirmDataRequest) (any, error) {
+			return nil, node.ConfirmData(r.Context(), r.PathValue("cluster"), q)
+		})},
 		{api.GetTrend, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return node.Trend(r.PathValue("cluster"))
 		})},

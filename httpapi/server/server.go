@@ -216,6 +216,7 @@ type Operations interface {
 	SiteReport(ctx context.Context, cluster string, q api.SiteQuestion) (model.SiteReport, error)
 	Cancel(ctx context.Context, cluster string, r api.CancelRequest) (api.CancelReply, error)
 	SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error)
+	ConfirmData(ctx context.Context, cluster string, r api.ConfirmDataRequest) error
 	Trend(cluster string) (api.Trend, error)
 	SetProperties(ctx context.Context, cluster string, r api.PropertiesRequest) error
 	Forget(ctx context.Context, cluster string, instance topology.Addr) error

@@ -31,6 +31,8 @@ type Command struct {
 	// Watch gets each piece of the output as it arrives, from one goroutine. It may be nil.
 	Watch func(piece []byte)
 	Keep  int // bytes of output, half of them from its end; 0: DefaultKeep
+	// Name is that of the file for the output of a failure; empty: the caller keeps the output.
+	Name string
 }
 
 // Shell returns the arguments for a command line that /bin/sh executes.
@@ -40,16 +42,20 @@ func Shell(line string) []string { return []string{"/bin/sh", "-c", line} }
 type Result struct {
 	Exit   int // exit code; -1: it did not start, or a signal ended it
 	Took   time.Duration
-	Output string // stdout and stderr together; valid UTF-8 without surrounding space
+	Output string // stdout and stderr together; valid UTF-8 without surrounding space. See [Message].
+	File   string // has the output of a failure; empty if it was not saved
 	Err    error  // nil: exit code 0; otherwise the reason, without the output
 }
 
 // Runner runs commands as children of this process.
-type Runner struct{}
+type Runner struct {
+	// DataDir gets the output of failed commands; empty: it is not saved.
+	DataDir string
+}
 
 // Run runs a command and waits until it ends. It kills the command after its time limit or when ctx
 // ends.
-func (Runner) Run(ctx context.Context, c Command) Result {
+func (runner Runner) Run(ctx context.Context, c Command) Result {
 	began := time.Now()
 	timeout := fmt.Errorf("the command did not finish within %s and was killed", c.Timeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.Timeout, timeout)
@@ -70,6 +76,9 @@ func (Runner) Run(ctx context.Context, c Command) Result {
 		r.Exit = cmd.ProcessState.ExitCode()
 	}
 	r.Err = outcome(ctx, err, timeout)
+	if r.Err != nil {
+		r.File = runner.save(c.Name, r.Output)
+	}
 	return r
 }
 

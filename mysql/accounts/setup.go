@@ -28,11 +28,26 @@ type New struct {
 // Statements returns the statements that create the accounts on the primary. They contain the
 // passwords.
 func (a New) Statements() []string {
+	return a.statements(sqltext.Quote(a.Password), sqltext.Quote(a.ReplicationPassword))
+}
+
+// The marks for the passwords are not valid SQL, so that no account gets one as its password.
+const ownMark, replicationMark = "<mysql.password>", "<mysql.replication_password>"
+
+// Template returns the statements with a mark in place of each password, see [Fill].
+func (a New) Template() []string { return a.statements(ownMark, replicationMark) }
+
+// Fill puts the passwords into a template.
+func Fill(template, own, replication string) string {
+	return strings.NewReplacer(ownMark, sqltext.Quote(own), replicationMark, sqltext.Quote(replication)).Replace(template)
+}
+
+func (a New) statements(ownLiteral, replicationLiteral string) []string {
 	own := sqltext.Quote(a.User) + "@" + sqltext.Quote(a.Host)
 	repl := sqltext.Quote(a.ReplicationUser) + "@" + sqltext.Quote(a.Host)
 	return []string{
-		"CREATE USER " + own + a.identifiedBy(a.Password),
-		"CREATE USER " + repl + a.identifiedBy(a.ReplicationPassword),
+		"CREATE USER " + own + a.identifiedBy(a.Password, ownLiteral),
+		"CREATE USER " + repl + a.identifiedBy(a.ReplicationPassword, replicationLiteral),
 		"GRANT " + strings.Join(a.privileges(), ", ") + " ON *.* TO " + own,
 		"GRANT CREATE ON " + heartbeatSchema + " TO " + own,
 		"GRANT REPLICATION SLAVE ON *.* TO " + repl,
@@ -41,8 +56,8 @@ func (a New) Statements() []string {
 
 // identifiedBy gives MariaDB a hash if possible, because it writes the statement to the binary log
 // as it is. The password never expires, because then all logins of a failover would fail.
-func (a New) identifiedBy(password string) string {
-	value := sqltext.Quote(password)
+func (a New) identifiedBy(password, literal string) string {
+	value := literal
 	if a.Servers[0].Flavor == string(gtid.MariaDB) && !a.validatesPasswords {
 		once := sha1.Sum([]byte(password))                       //nolint:gosec // mysql_native_password defines it
 		value = fmt.Sprintf("PASSWORD '*%X'", sha1.Sum(once[:])) //nolint:gosec // the same
@@ -127,7 +142,7 @@ func (a New) Create(ctx context.Context, primary topology.Addr, cfg *session.Con
 	for _, statement := range a.Statements() {
 		if err := s.Exec(ctx, statement); err != nil {
 			what, _, _ := strings.Cut(statement, " IDENTIFIED")
-			return fmt.Errorf("%s: %s", what, sqltext.WithoutValues(hide.Replace(err.Error())))
+			return fmt.Errorf("%s: %s", what, hide.Replace(err.Error()))
 		}
 	}
 	return nil

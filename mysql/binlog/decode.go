@@ -61,8 +61,8 @@ func (s *stream) decode(data []byte) (_ *replication.BinlogEvent, err error) {
 		return nil, fmt.Errorf("%w: cannot parse the %s that ends at position %d", sqltext.ErrMalformed, bad.Header.EventType,
 			bad.Header.LogPos)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
+	if err != nil { // the library may quote the event here too
+		return nil, fmt.Errorf("%w: cannot parse a binary log event", sqltext.ErrMalformed)
 	}
 	return event, s.complete(event, body, compressed)
 }

@@ -126,8 +126,26 @@ func (d *definitions) kindOfStatement(ctx context.Context, s *statement) (statem
 	return kind, nil
 }
 
-// start returns the first words for a message. They hardly contain values.
+// leadingKeywords are the words that a message may quote of a statement.
+var leadingKeywords = strings.Fields(`
+	ALTER ANALYZE CALL CREATE DELETE DO DROP GRANT INSERT LOAD OPTIMIZE RENAME REPAIR REPLACE REVOKE ROLLBACK SELECT SET
+	TRUNCATE UPDATE WITH XA START END PREPARE COMMIT TO SAVEPOINT OR IGNORE INTO FROM TEMPORARY UNIQUE DATA PASSWORD
+	DATABASE SCHEMA TABLE INDEX VIEW USER ROLE EVENT TRIGGER FUNCTION PROCEDURE SEQUENCE DEFINER IF NOT EXISTS`)
+
+// start returns the first keywords for a message, and the table or database that follows them. Any
+// other word may be a value.
 func (s *statement) start() string {
-	text := strings.Join(s.words[:min(3, len(s.words))], " ")
+	n := 0
+	for n < min(6, len(s.words)) && s.words[n:n+1].has(leadingKeywords...) {
+		n++
+	}
+	if n == 0 {
+		return "its text is omitted"
+	}
+	isBeforeName := s.words[n-1:n].has("TABLE", "DATABASE", "INTO", "FROM", "UPDATE", "EXISTS", "TRUNCATE")
+	if isBeforeName && n < len(s.words) && qualifiedName.MatchString(s.words[n]) {
+		n++
+	}
+	text := strings.Join(s.words[:n], " ")
 	return oneLine(text[:min(len(text), 100)])
 }

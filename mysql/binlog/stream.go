@@ -47,36 +47,42 @@ const (
 var errLogsEnd = errors.New("reached the end of the binary logs")
 
 // open connects and requests a file. The end of ctx ends the stream.
-func (l *Logs) open(ctx context.Context, file string) (s *stream, err error) {
-	var (
-		guard *login.Conn
-		stop  = func() bool { return true }
-	)
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		socket, err := (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		guard = login.New(socket, l.Login)
-		stop = context.AfterFunc(ctx, func() { _ = socket.Close() })
-		return guard, nil
-	}
-	conn, err := l.connect(ctx, dial)
+func (l *Logs) open(ctx context.Context, file string) (*stream, error) {
+	s, err := login.Try(ctx, l.Login, l.logIn, (*stream).close)
 	if err != nil {
-		stop()
-		if guard != nil {
-			_ = guard.Close()
-			err = cmp.Or(guard.Err(), err)
-		}
 		return nil, err
 	}
-	s = &stream{conn: conn, parser: replication.NewBinlogParser(), stop: stop}
+	socket := s.conn.Conn.Conn
+	s.stop = context.AfterFunc(ctx, func() { _ = socket.Close() })
 	s.parser.SetTimestampStringLocation(time.UTC)
 	if err := s.request(l.Flavor, file); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
+}
+
+func (l *Logs) logIn(ctx context.Context, options login.Options) (_ *stream, guard *login.Conn, _ error) {
+	stop := func() bool { return true }
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		socket, err := (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		guard = login.New(socket, options)
+		stop = context.AfterFunc(ctx, func() { _ = socket.Close() })
+		return guard, nil
+	}
+	conn, err := l.connect(ctx, dial)
+	stop()
+	if err != nil {
+		if guard != nil {
+			_ = guard.Close()
+			err = cmp.Or(guard.Err(), err)
+		}
+		return nil, guard, err
+	}
+	return &stream{conn: conn, parser: replication.NewBinlogParser(), stop: stop}, guard, nil
 }
 
 func (l *Logs) connect(ctx context.Context, dial client.Dialer) (conn *client.Conn, err error) {
@@ -88,10 +94,11 @@ func (l *Logs) connect(ctx context.Context, dial client.Dialer) (conn *client.Co
 		})
 }
 
-// recoverMalformed converts a panic of the library on malformed packets into an error.
+// recoverMalformed converts a panic of the library on malformed packets into an error. Its text may
+// contain data.
 func recoverMalformed(err *error) {
-	if r := recover(); r != nil {
-		*err = fmt.Errorf("%w: %v", sqltext.ErrMalformed, r)
+	if recover() != nil {
+		*err = fmt.Errorf("%w: cannot parse a packet", sqltext.ErrMalformed)
 	}
 }
 
@@ -212,7 +219,11 @@ func (s *stream) packet(needs func(replication.EventType) bool) (*eventPacket, e
 	case len(p.status) == 0:
 		return nil, fmt.Errorf("%w: an empty packet", sqltext.ErrMalformed)
 	case p.status[0] == gomysql.ERR_HEADER:
-		return nil, s.conn.HandleErrorPacket(append(p.status, p.data...))
+		err = s.conn.HandleErrorPacket(append(p.status, p.data...))
+		if refused, ok := errors.AsType[*gomysql.MyError](err); ok {
+			refused.Message = sqltext.ErrorMessage(int(refused.Code), refused.Message)
+		}
+		return nil, err
 	}
 	return p, nil
 }

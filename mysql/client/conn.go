@@ -40,10 +40,22 @@ const (
 	goodbyeTimeout = 100 * time.Millisecond // for the message that ends a connection
 )
 
-// Connect logs in. It takes no round trip except those of the protocol. Options.Server is the
-// address.
-func Connect(ctx context.Context, user string, options login.Options) (c *Conn, err error) {
-	c = &Conn{address: options.Server}
+// Connect logs in, see [login.Try]. Options.Server is the address.
+func Connect(ctx context.Context, user string, options login.Options) (*Conn, error) {
+	return login.Try(ctx, options, func(ctx context.Context, options login.Options) (*Conn, *login.Conn, error) {
+		c := &Conn{address: options.Server}
+		err := c.connect(ctx, user, options)
+		switch {
+		case c.login == nil:
+			return nil, nil, err
+		case err != nil:
+			return nil, c.login.Conn, err
+		}
+		return c, c.login.Conn, nil
+	}, (*Conn).Close)
+}
+
+func (c *Conn) connect(ctx context.Context, user string, options login.Options) error {
 	conf := mysqldriver.NewConfig()
 	conf.User, conf.Passwd = user, options.Password
 	conf.Net, conf.Addr = "tcp", options.Server
@@ -61,7 +73,7 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 	}
 	connector, err := mysqldriver.NewConnector(conf)
 	if err != nil {
-		return nil, &ConfigError{err}
+		return &ConfigError{err}
 	}
 	err = c.guard(ctx, func() error {
 		c.driver, err = connector.Connect(ctx)
@@ -72,12 +84,12 @@ func Connect(ctx context.Context, user string, options login.Options) (c *Conn, 
 	})
 	if err != nil {
 		c.Abandon()
-		return nil, err
+		return err
 	}
 	c.login.isChecked = true
 	hello := c.wire.greeting()
 	c.ID, c.Version = hello.id, hello.version
-	return c, nil
+	return nil
 }
 
 // ConfigError is an error in Remora's configuration: it says nothing about the server.
@@ -101,7 +113,7 @@ func (c *Conn) guard(ctx context.Context, call func() error) (err error) {
 	if c.wire != nil {
 		c.wire.allow(answerLimit)
 	}
-	err = truncated(call())
+	err = withoutValues(call())
 	if c.login != nil && c.login.err != nil {
 		return c.login.err
 	}
@@ -119,11 +131,13 @@ func (c *Conn) guard(ctx context.Context, call func() error) (err error) {
 	return err
 }
 
-// truncated limits the error message of a server: logs and other sidecars get it.
-func truncated(err error) error {
-	var refused *mysqldriver.MySQLError
-	if errors.As(err, &refused) && len(refused.Message) > messageLimit {
-		refused.Message = strings.Clone(refused.Message[:messageLimit]) + "..."
+// withoutValues reduces the error message of a server to what logs and other sidecars may get.
+func withoutValues(err error) error {
+	if refused, ok := errors.AsType[*mysqldriver.MySQLError](err); ok {
+		refused.Message = sqltext.ErrorMessage(int(refused.Number), refused.Message)
+		if len(refused.Message) > messageLimit {
+			refused.Message = strings.Clone(refused.Message[:messageLimit]) + "..."
+		}
 	}
 	return err
 }
@@ -220,6 +234,9 @@ func (c *Conn) DiscardIfCancelled() (restore func()) {
 
 // Verified reports whether the server has proved its identity, so that it may receive passwords.
 func (c *Conn) Verified() bool { return c.login.Verified() }
+
+// HasTLS reports whether the server can encrypt connections; see [login.Conn.HasTLS].
+func (c *Conn) HasTLS() bool { return c.login.HasTLS() }
 
 // WouldRefuse returns the reason why a login would fail if the server asked for the password; see
 // [login.Conn.WouldRefuse].

@@ -20,11 +20,9 @@ type Channel struct {
 	AppliedPosition string // and that was applied
 	relayLog        topology.Coordinates
 	User            string
-	TLS             TLS
-	OtherTLS        []string // the columns of other TLS options that are set
-	PublicKeyFile   string   // the public key of the source, for connections that are not encrypted (MySQL)
-	ConnectRetry    int      // seconds
-	Retries         *int     // until the receiver gives up, 0 for never; nil: not known (MariaDB)
+	PublicKeyFile   string // the public key of the source, for connections that are not encrypted (MySQL)
+	ConnectRetry    int    // seconds
+	Retries         *int   // until the receiver gives up, 0 for never; nil: not known (MariaDB)
 }
 
 // AppliedAll reports whether the SQL thread waits at the end of the relay log.
@@ -32,25 +30,44 @@ func (c *Channel) AppliedAll() bool {
 	return strings.Contains(c.ApplierState, "has read all relay log")
 }
 
-// TLS defines how a channel encrypts its connection.
-type TLS struct {
-	On, Verify    bool
-	CA, Cert, Key string // files on the replica
-}
+// FirstVerifyingMariaDB is the release that verifies a certificate without an authority.
+const FirstVerifyingMariaDB = 110400
 
-// clause returns the options of CHANGE REPLICATION SOURCE, whose names begin with a word.
-func (t *TLS) clause(word string) string {
+// tlsClause returns the TLS options of CHANGE REPLICATION SOURCE, whose names begin with a word.
+func (o SourceOptions) tlsClause(word string) string {
+	t := o.TLS
+	if o.RemovesCertificate {
+		return fmt.Sprintf(", %[1]s_SSL_CERT='', %[1]s_SSL_KEY=''", word)
+	}
+	if t == nil {
+		return ""
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, ", %s_SSL=%d", word, number(t.On))
-	for _, file := range []struct{ option, name string }{{"CA", t.CA}, {"CERT", t.Cert}, {"KEY", t.Key}} {
-		if file.name != "" {
-			fmt.Fprintf(&b, ", %s_SSL_%s=%s", word, file.option, sqltext.Quote(file.name))
+	for _, option := range []struct{ name, value string }{
+		{"SSL_CA", t.CA}, {"SSL_CAPATH", t.CAPath}, {"SSL_CERT", t.Cert}, {"SSL_KEY", t.Key}, {"SSL_CRL", t.CRL},
+		{"SSL_CRLPATH", t.CRLPath}, {"SSL_CIPHER", t.Cipher}, {"TLS_VERSION", t.Versions},
+	} {
+		if option.value != "" {
+			fmt.Fprintf(&b, ", %s_%s=%s", word, option.name, sqltext.Quote(option.value))
 		}
 	}
 	if t.On || t.Verify { // MariaDB 11.4 verifies by default
 		fmt.Fprintf(&b, ", %s_SSL_VERIFY_SERVER_CERT=%d", word, number(t.Verify))
 	}
 	return b.String()
+}
+
+// readTLS reads the TLS options of a channel. It is zero if the channel does not use them.
+func readTLS(line sqltext.Row, src string) topology.ChannelTLS {
+	if !line.On(src + "_SSL_Allowed") {
+		return topology.ChannelTLS{}
+	}
+	return topology.ChannelTLS{
+		On: true, Verify: line.On(src + "_SSL_Verify_Server_Cert"), CA: line[src+"_SSL_CA_File"],
+		CAPath: line[src+"_SSL_CA_Path"], Cert: line[src+"_SSL_Cert"], Key: line[src+"_SSL_Key"], CRL: line[src+"_SSL_Crl"],
+		CRLPath: line[src+"_SSL_Crlpath"], Cipher: line[src+"_SSL_Cipher"], Versions: line[src+"_TLS_Version"],
+	}
 }
 
 // columnWords are parts of the column names of SHOW REPLICA STATUS. MySQL renamed them.
@@ -80,20 +97,12 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 			IO:   thread(line[rep+"_IO_Running"]), SQL: thread(line[rep+"_SQL_Running"]),
 			IOError: line["Last_IO_Error"], SQLError: line["Last_SQL_Error"],
 			IOErrno: line.Integer("Last_IO_Errno"), SQLErrno: line.Integer("Last_SQL_Errno"),
-			Filters: filters(line),
+			Filters: filters(line), TLS: readTLS(line, src),
 		}, ApplierState: line.Get(rep+"_SQL_Running_State", rep+"_SQL_State"), SourceLog: line[src+"_Log_File"],
 		ReadPosition:    line[src+"_Log_File"] + ":" + line["Read_"+src+"_Log_Pos"],
 		AppliedPosition: line["Relay_"+src+"_Log_File"] + ":" + line["Exec_"+src+"_Log_Pos"],
 		relayLog:        line.Coordinates("Relay_Log_File", "Relay_Log_Pos"),
-		User:            line[src+"_User"], ConnectRetry: line.Integer("Connect_Retry"), TLS: TLS{
-			On: line.On(src + "_SSL_Allowed"), Verify: line.On(src + "_SSL_Verify_Server_Cert"),
-			CA: line[src+"_SSL_CA_File"], Cert: line[src+"_SSL_Cert"], Key: line[src+"_SSL_Key"],
-		},
-	}
-	for _, option := range []string{"_SSL_CA_Path", "_SSL_Cipher", "_SSL_Crl", "_SSL_Crlpath", "_TLS_Version"} {
-		if line[src+option] != "" {
-			c.OtherTLS = append(c.OtherTLS, src+option)
-		}
+		User:            line[src+"_User"], ConnectRetry: line.Integer("Connect_Retry"),
 	}
 	if n, err := strconv.Atoi(line[src+"_Retry_Count"]); err == nil {
 		c.Retries = &n
@@ -105,6 +114,7 @@ func newChannel(line sqltext.Row, words columnWords) *Channel {
 		c.Lag = &lag
 	}
 	c.Delay, _ = line.Seconds("SQL_Delay")
+	c.WillSkip = line.Integer("Skip_Counter") > 0
 	c.HasUntil = line["Until_Condition"] != "" && line["Until_Condition"] != "None"
 	return c
 }

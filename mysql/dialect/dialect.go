@@ -102,6 +102,9 @@ type Texts struct {
 	// query: the accounts that can write to a server that Remora has set read-only, as "grantee";
 	// empty if none can
 	PrivilegedUsers string
+	// IgnoreReadOnly selects `grantee` and `privilege` of the accounts that read_only does not stop.
+	// IgnoreReadOnlyByRole selects `name`, `host` and the role `via` of those that a role exempts.
+	IgnoreReadOnly, IgnoreReadOnlyByRole string
 	// Passwords is a query with a placeholder for a list of users. For each account it returns "name",
 	// the Unix time at which its password "expires" (0: never), the "most" wrong passwords that it
 	// tolerates (0: any number), and a "version" that changes with the account.
@@ -147,11 +150,13 @@ type SourceOptions struct {
 	At              topology.Coordinates // the position in the source's binary log; zero: use GTID
 	HeartbeatPeriod time.Duration
 	Retry           time.Duration
-	TLS             *TLS           // nil: keep the options
-	RequestKey      bool           // the connection is not encrypted, so the replica needs the public key of the source
-	Delay           *time.Duration // nil: keep the delay
-	Checks          ApplierChecks  // of a new channel (MySQL)
-	Running         bool           // the SQL thread runs: only options of the receiver can be changed
+	TLS             *topology.ChannelTLS // nil: keep the options
+	RequestKey      bool                 // the connection is not encrypted, so the replica needs the public key of the source
+	Delay           *time.Duration       // nil: keep the delay
+	Checks          ApplierChecks        // of a new channel (MySQL)
+	Running         bool                 // the SQL thread runs: only options of the receiver can be changed
+
+	RemovesCertificate bool // the replica no longer presents one, and keeps its other TLS options
 }
 
 // errTooOld is returned for a server before the first supported release.

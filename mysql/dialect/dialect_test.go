@@ -218,7 +218,7 @@ func TestAPrimaryAndAReplicaOfMySQL(t *testing.T) {
 
 func TestAStatementWithAPasswordIsNotShown(t *testing.T) {
 	p := SourceOptions{Channel: "c'1", Source: "db1:3307", User: "re'pl", Password: `s\e'cret`,
-		HeartbeatPeriod: 500 * time.Millisecond, Retry: 1200 * time.Millisecond, TLS: &TLS{On: true}, RequestKey: true}
+		HeartbeatPeriod: 500 * time.Millisecond, Retry: 1200 * time.Millisecond, TLS: &topology.ChannelTLS{On: true}, RequestKey: true}
 	for _, c := range []struct {
 		d         Dialect
 		sql, show string

@@ -24,6 +24,13 @@ var mariadbTexts = Texts{
 	PrivilegedUsers: "SELECT GRANTEE AS grantee FROM information_schema.USER_PRIVILEGES WHERE " + WhileWritable +
 		" AND (PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]')" +
 		" UNION " + privilegedByRole,
+	IgnoreReadOnly: "SELECT GRANTEE AS grantee, PRIVILEGE_TYPE AS privilege FROM information_schema.USER_PRIVILEGES WHERE" +
+		" PRIVILEGE_TYPE = 'READ_ONLY ADMIN' OR PRIVILEGE_TYPE = 'SUPER' AND VERSION() REGEXP '^10[.]([5-9]|10)[.]'",
+	IgnoreReadOnlyByRole: "SELECT User AS name, Host AS host, via FROM (WITH RECURSIVE holder AS (" +
+		"SELECT User, Host, User AS via FROM mysql.global_priv WHERE Host = '' AND" +
+		" CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & (1 << 33) UNION SELECT m.User, m.Host, m.Role" +
+		" FROM mysql.roles_mapping m JOIN holder h ON m.Role = h.User AND h.Host = '') SELECT * FROM holder) a" +
+		" WHERE Host <> '' OR User = 'PUBLIC'",
 	Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version," +
 		" IF(@@max_password_errors < 4294967295, @@max_password_errors, 0) AS most FROM (SELECT User AS name," +
 		" MD5(Priv) AS version, CAST(JSON_VALUE(Priv, '$.password_last_changed') AS SIGNED) AS changed," +
@@ -235,9 +242,7 @@ func (mariadb) SetSource(o SourceOptions) sqltext.Statement {
 		b.Add("MASTER_DELAY=%d, ", int(o.Delay.Seconds()))
 	}
 	b.Add("MASTER_CONNECT_RETRY=%d, MASTER_HEARTBEAT_PERIOD=%.3f", sqltext.WholeSeconds(o.Retry), o.HeartbeatPeriod.Seconds())
-	if o.TLS != nil {
-		b.Add("%s", o.TLS.clause("MASTER"))
-	}
+	b.Add("%s", o.tlsClause("MASTER"))
 	return b.Statement()
 }
 

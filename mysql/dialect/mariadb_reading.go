@@ -85,6 +85,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		if c == nil {
 			continue
 		}
+		c.TLS.VerifiesByPassword = c.TLS.Verify && c.TLS.CA+c.TLS.CAPath == "" && r.Release() >= FirstVerifyingMariaDB
 		r.Channels = append(r.Channels, *c)
 	}
 	r.addExecuted(binlog)

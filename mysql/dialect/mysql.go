@@ -54,6 +54,13 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 			" WHERE o.PROCESSLIST_ID = CONNECTION_ID() AND c.NESTING_EVENT_LEVEL = 0) now WHERE t.PROCESSLIST_ID IS NOT NULL",
 		UsableAccounts: "SELECT DISTINCT User AS name FROM mysql.user WHERE account_locked = 'N' AND" +
 			" password_expired = 'N' AND " + hasActivePlugin,
+		IgnoreReadOnly: "SELECT GRANTEE AS grantee, PRIVILEGE_TYPE AS privilege FROM information_schema.USER_PRIVILEGES" +
+			" WHERE PRIVILEGE_TYPE IN ('SUPER', 'CONNECTION_ADMIN')",
+		IgnoreReadOnlyByRole: "SELECT name, host, via FROM (WITH RECURSIVE holder AS (SELECT TO_USER AS name, TO_HOST AS host," +
+			" FROM_USER AS via FROM mysql.role_edges WHERE (FROM_USER, FROM_HOST) IN (SELECT User, Host FROM mysql.user" +
+			" WHERE Super_priv = 'Y' UNION SELECT USER, HOST FROM mysql.global_grants WHERE PRIV = 'CONNECTION_ADMIN')" +
+			" UNION SELECT e.TO_USER, e.TO_HOST, e.FROM_USER FROM mysql.role_edges e JOIN holder h" +
+			" ON e.FROM_USER = h.name AND e.FROM_HOST = h.host) SELECT * FROM holder) a",
 		Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version, most FROM (SELECT" +
 			" User AS name, CRC32(CONCAT(HEX(authentication_string), account_locked, password_expired)) AS version," +
 			" UNIX_TIMESTAMP(password_last_changed) AS changed, IFNULL(password_lifetime, @@default_password_lifetime) AS days," +
@@ -216,9 +223,7 @@ func (m *mysql) SetSource(o SourceOptions) sqltext.Statement {
 		// key of the source.
 		b.Add(", GET_%s_PUBLIC_KEY=1", m.source)
 	}
-	if o.TLS != nil {
-		b.Add("%s", o.TLS.clause(m.source))
-	}
+	b.Add("%s", o.tlsClause(m.source))
 	if o.Source != "" && !o.Running {
 		b.Add(" /*!80022 , SOURCE_CONNECTION_AUTO_FAILOVER=0 */")
 	}

@@ -126,9 +126,11 @@ func (r *Reading) Detach() {
 }
 
 func detachSource(s *topology.Source) {
-	s.IOError, s.SQLError = sqltext.WithoutValues(s.IOError), sqltext.WithoutValues(s.SQLError)
+	s.IOError, s.SQLError = sqltext.ReceiverError(s.IOErrno, s.IOError), sqltext.ApplierError(s.SQLErrno, s.SQLError)
 	s.Filters = s.Filters[:min(len(s.Filters), FiltersLimit)]
-	for _, text := range []*string{&s.Channel, &s.IOError, &s.SQLError, &s.SourceID, &s.ReadTo.File, &s.AppliedTo.File} {
+	t := &s.TLS
+	for _, text := range []*string{&s.Channel, &s.IOError, &s.SQLError, &s.SourceID, &s.ReadTo.File, &s.AppliedTo.File,
+		&t.CA, &t.CAPath, &t.Cert, &t.Key, &t.CRL, &t.CRLPath, &t.Cipher, &t.Versions} {
 		*text = strings.Clone((*text)[:min(len(*text), textLimit)])
 	}
 }

@@ -30,6 +30,9 @@ func TestAReadingKeepsNoAnswerInMemory(t *testing.T) {
 		}
 	}
 	r := &Reading{State: &topology.State{Sources: make([]topology.Source, 1)}, Channels: make([]Channel, 1)}
+	for _, s := range []*topology.Source{&r.State.Sources[0], &r.Channels[0].Source} {
+		s.IOErrno, s.SQLErrno = 2003, 1594 // their texts are kept
+	}
 	parts := []reflect.Value{reflect.ValueOf(r.State).Elem(), reflect.ValueOf(&r.State.Sources[0]).Elem(),
 		reflect.ValueOf(&r.Channels[0].Source).Elem()}
 	for _, v := range parts {

@@ -165,8 +165,9 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	words := d.Texts()
 	from("Texts", text(words.ReadOnly), text(words.ServerID), text(words.BinlogEnd), text(words.Sessions),
 		text(words.UsableAccounts), text(words.PrivilegedUsers), text(words.AnyEvent),
+		text(words.IgnoreReadOnly), text(words.IgnoreReadOnlyByRole),
 		text(fmt.Sprintf(words.Passwords, "'root'")), text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
-	if n := reflect.TypeFor[Texts]().NumField(); n != 11 {
+	if n := reflect.TypeFor[Texts]().NumField(); n != 13 {
 		t.Errorf("texts has %d fields: add the new one here", n)
 	}
 	from("Limited", text(d.Limited("SELECT 1", time.Second)))
@@ -212,7 +213,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	full := p
 	full.Delay = new(time.Duration)
 	full.User, full.Password, full.RequestKey = "u", "p", true
-	full.TLS = &TLS{On: true, Verify: true, CA: "/ca.pem", Cert: "/cert.pem", Key: "/key.pem"}
+	full.TLS = &topology.ChannelTLS{On: true, Verify: true, CA: "/ca.pem", Cert: "/cert.pem", Key: "/key.pem"}
 	byPosition := full
 	byPosition.At = topology.Coordinates{File: "binlog.000001", Pos: 4}
 	running := full

@@ -16,13 +16,15 @@ type Options struct {
 	Password string
 	// TLS is nil for a connection without TLS. With InsecureSkipVerify the server is not verified.
 	TLS *tls.Config
-	// Optional allows a server that has no TLS.
+	// Optional allows a login without TLS, see [Try].
 	Optional bool
 	// PublicKeys is the file of the servers' keys, see [ReadKeys].
 	PublicKeys string
 	// IsUnlisted is true if the operator has not allowed this address. A valid certificate then
 	// proves only that the server has the address, and does not earn it the password.
 	IsUnlisted bool
+
+	defersTLS bool // log in without TLS if the server is likely to ask for the password
 }
 
 // Conn is the connection for a client library that logs in without TLS. Its methods are not for
@@ -38,8 +40,11 @@ type Conn struct {
 
 	greeted, answered, ended bool // progress of the login
 	encrypts                 bool // the server has TLS
+	awaitsTLS                bool // the handshake has begun, and no packet has arrived since
 	plugin                   string
 	challenge                []byte
+	wasCached                bool   // the server has accepted the response to its challenge
+	errorNumber              uint16 // with which the server has refused the login
 	verified                 bool
 	err                      error
 }
@@ -138,7 +143,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 	switch {
 	case len(response) < requestSize:
 		return nil, ErrProtocol
-	case c.opts.TLS == nil, !c.encrypts && c.opts.Optional:
+	case c.opts.TLS == nil, !c.encrypts && c.opts.Optional, c.opts.defersTLS && c.plugin == cachingSHA2:
 		return response, nil
 	case !c.encrypts:
 		return nil, ErrNoTLS
@@ -149,6 +154,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 		return nil, err
 	}
 	conn := tls.Client(c.Conn, c.opts.TLS)
+	c.awaitsTLS = true
 	if err := conn.Handshake(); err != nil {
 		return nil, err
 	}
@@ -157,6 +163,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 	if !c.verified {
 		keys, err := ReadKeys(c.opts.PublicKeys)
 		if err != nil {
+			c.awaitsTLS = false
 			return nil, fmt.Errorf("public keys: %w", err)
 		}
 		c.verified = keys.Has(conn.ConnectionState().PeerCertificates[0].PublicKey)
@@ -190,7 +197,7 @@ func (c *Conn) receive() ([]byte, error) {
 	if n := size(head); n == 0 || n > packetLimit {
 		return nil, ErrProtocol
 	}
-	c.toServer = head[3] + 1
+	c.toServer, c.awaitsTLS = head[3]+1, false
 	payload := make([]byte, size(head))
 	_, err := io.ReadFull(c.stream, payload)
 	return payload, err

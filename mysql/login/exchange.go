@@ -41,6 +41,7 @@ func (c *Conn) advance() error {
 		case c.plugin != cachingSHA2 || len(p) != 2:
 			return ErrProtocol
 		case p[1] == fastPath:
+			c.wasCached = true
 			c.deliver(p)
 			return nil
 		case p[1] == fullExchange:
@@ -137,6 +138,9 @@ func (c *Conn) end(p []byte) error {
 	isError := p[0] == errorPacket && len(p) > 3 && (p[3] != '#' || len(p) >= withState)
 	if !isOK && !isError {
 		return ErrProtocol
+	}
+	if isError {
+		c.errorNumber = binary.LittleEndian.Uint16(p[1:])
 	}
 	c.ended = true
 	c.deliver(p)

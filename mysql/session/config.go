@@ -40,9 +40,8 @@ type Config struct {
 	// Lists reports whether the operator allows a server to receive passwords. Nil allows every
 	// server.
 	Lists func(topology.Addr) bool `yaml:"-" json:"-"`
-	// ReplicationTLS is for servers that have no TLS options for replication, such as an old
-	// primary: "off", "on" or "verify", with ReplicationTLSFiles. Replicas keep their options when
-	// their source changes.
+	// ReplicationTLS is the least protection of a new channel: "off", "on" or "verify", with
+	// ReplicationTLSFiles. See [Config.ChannelTLS].
 	ReplicationTLS      string              `yaml:"replication_tls" json:"replication_tls"`
 	ReplicationTLSFiles ReplicationTLSFiles `yaml:"replication_tls_files" json:"replication_tls_files"`
 
@@ -108,7 +107,7 @@ const (
 func DefaultConfig() Config {
 	d := func(d time.Duration) topology.Duration { return topology.Duration(d) }
 	return Config{
-		TLS: TLS{Mode: TLSOff}, ReplicationTLS: TLSOff,
+		TLS: TLS{Mode: TLSPreferred}, ReplicationTLS: TLSOff,
 		ProbeTimeout: d(500 * time.Millisecond), StepTimeout: d(10 * time.Second), KillAfter: d(100 * time.Millisecond),
 		HeartbeatPeriod: d(500 * time.Millisecond), ConnectRetry: d(time.Second),
 	}

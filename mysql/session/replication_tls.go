@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // ReplicationTLSFiles are PEM files on the database servers, with the same names on each: the
@@ -29,10 +29,14 @@ func CheckReplicationTLS(mode string, files ReplicationTLSFiles) error {
 	return nil
 }
 
-// ChannelTLS returns the options for a server that has no TLS options for replication yet.
-func (c Config) ChannelTLS() *dialect.TLS {
-	verify := c.ReplicationTLS == TLSVerify
+// ChannelTLS returns the options of a new channel. used are those with which the cluster has
+// replicated. Configured files replace them.
+func (c Config) ChannelTLS(used topology.ChannelTLS) topology.ChannelTLS {
 	files := c.ReplicationTLSFiles
-	return &dialect.TLS{On: c.ReplicationTLS == "on" || verify, Verify: verify, CA: files.CA, Cert: files.Cert,
+	if used.On && files == (ReplicationTLSFiles{}) {
+		return used
+	}
+	verify := c.ReplicationTLS == TLSVerify || (used.Verify && !used.VerifiesByPassword && files.CA != "")
+	return topology.ChannelTLS{On: c.ReplicationTLS == "on" || verify, Verify: verify, CA: files.CA, Cert: files.Cert,
 		Key: files.Key}
 }

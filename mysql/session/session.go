@@ -304,7 +304,8 @@ func (s *Session) ShowFirstWorkerError(ctx context.Context, r *dialect.Reading) 
 			continue
 		}
 		first := results[0].First()
-		c.SQLErrno, c.SQLError = first.Integer("number"), sqltext.WithoutValues(first["message"])
+		c.SQLErrno = first.Integer("number")
+		c.SQLError = sqltext.ApplierError(c.SQLErrno, first["message"])
 		r.State.Sources[i].SQLErrno, r.State.Sources[i].SQLError = c.SQLErrno, c.SQLError
 	}
 }

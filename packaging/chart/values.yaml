@@ -22,7 +22,8 @@ serviceAccount:
 # This is the configuration of the voters; see docs/reference/configuration.md. The chart sets the
 # nodes, the listeners, data_dir, the certificates, the tokens and the two passwords.
 config:
-  # A new cluster is only observed until you run `remora cluster manage`.
+  # A new cluster is only observed until you run `remora cluster manage`. With `manage`, Remora
+  # manages it as soon as it passes the checks of that command.
   mode: observe
   # At least one cluster is required. See examples/kubernetes/values.yaml.
   clusters: {}
@@ -144,9 +145,11 @@ proxysql:
   # These are rows of mysql_query_rules. Each needs a rule_id and `active: 1`.
   queryRules: []
 
-# With this, only voters reach Raft's port. The API accepts the pods of the release, and pods in its
-# namespace with the label remora-client=RELEASE.
 networkPolicy:
+  # Only voters reach Raft's port. This needs a network plugin that enforces NetworkPolicies.
+  raft: true
+  # With this, the other ports are closed too. The API accepts the pods of the release, and pods in
+  # its namespace with the label remora-client=RELEASE.
   enabled: false
   # These peers can also use Remora's API and metrics, such as agents and Prometheus.
   apiFrom: []

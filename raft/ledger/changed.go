@@ -53,6 +53,8 @@ func (c *Cluster) sameAs(o *Cluster) bool {
 		c.Recovery == o.Recovery &&
 		c.Paused == o.Paused &&
 		c.Observed == o.Observed &&
+		c.AwaitsChecks == o.AwaitsChecks &&
+		c.KeepsSettings == o.KeepsSettings &&
 		c.Site == o.Site &&
 		sameList(c.Servers, o.Servers) &&
 		sameList(c.Recoveries, o.Recoveries) &&

@@ -31,10 +31,11 @@ func (d *EndClone) cluster() string { return d.Cluster }
 func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 	before := c.Records
 	c.Records = c.Records.With(d.Server, func(r *model.Record) {
-		r.Cloning = nil
 		if !d.Unchanged {
 			r.Errant, r.WasUnsynced = gtid.Set{}, false
+			r.Doubts, r.Watch = c.doubtsAfterCopy(r.Cloning), model.Watch{}
 		}
+		r.Cloning = nil
 	})
 	if !d.Unchanged {
 		c.Records = c.Records.WithTaints(c.afterClone(d.Server))

@@ -71,6 +71,7 @@ type Command struct {
 	BeginOperation  *BeginOperation  `json:"begin_operation,omitempty" action:"start the operation"`
 	UpdateOperation *UpdateOperation `json:"update_operation,omitempty" action:"change the operation"`
 	EndManual       *EndManual       `json:"end_manual,omitempty" action:"record running replicas"`
+	ConfirmData     *ConfirmData     `json:"confirm_data,omitzero" action:"confirm the data" feature:"doubts"`
 	SetProperties   *SetProperties   `json:"set_properties,omitempty" action:"change the properties"`
 	SetSite         *SetSite         `json:"set_site,omitempty" action:"change the state of the site"`
 	Upgrade         *Upgrade         `json:"upgrade,omitempty" action:"upgrade the fleet"`
@@ -100,6 +101,8 @@ type Discover struct {
 	Addrs   []topology.Addr `json:"addrs"`
 	// Observe creates the cluster in observe mode. It has no effect on an existing cluster.
 	Observe bool `json:"observe,omitempty"`
+	// AwaitsChecks makes Observe last only until the cluster passes the checks.
+	AwaitsChecks bool `json:"awaits_checks,omitzero" feature:"awaits_checks"`
 }
 
 // Identify records which servers answer at the addresses of a cluster.

@@ -76,6 +76,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			return &UpdateOperation{model.OperationChange{Operation: op, Undrain: p.addr(),
 				Drain: &model.Downtime{Server: p.addr(), Operation: op.ID}}}
 		},
+		func() any { return &ConfirmData{Cluster: p.cluster(), Server: p.addr()} },
 		func() any { return &EndManual{Cluster: p.cluster(), Servers: []topology.Addr{p.addr()}} },
 		func() any {
 			return &SetProperties{Cluster: p.cluster(), Server: p.addr(), Tags: map[string]string{p.pick("a", "b"): "1"},
@@ -85,6 +86,7 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 			cluster, addr := p.cluster(), p.addr()
 			r := p.s.Clusters[cluster].Records.Of(addr)
 			r.Taints = []model.Taint{{Server: addr, Primary: p.addr(), Reason: model.HistoryShortened}}
+			r.Doubts = model.Doubts{{Kind: model.DoubtDataError}}
 			return &UpdateRecords{Cluster: cluster, Records: []model.Record{r}}
 		},
 		func() any {

@@ -29,7 +29,16 @@ type Feature struct {
 // Features are those of all formats after the first.
 var Features = []Feature{
 	{Name: "saved_reasons", Title: "the reasons in the list of saved transactions", Format: 2},
+	{Name: FeatureReplicationTLS, Title: "the record of each server's TLS options", Format: 2},
+	{Name: keptSettings, Title: "settings that Remora keeps after a restart", Format: 2},
+	{Name: "exceptions", Title: "`exceptions` in the policy", Format: 2, IsRequested: true},
+	{Name: FeatureDoubts, Title: "doubts about the data of replicas", Format: 2},
+	{Name: "optional_tables", Title: "the policy key optional_tables", Format: 2, IsRequested: true},
+	{Name: "awaits_checks", Title: "the management of new clusters without `remora cluster manage`", Format: 2},
 }
+
+// FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.
+const FeatureReplicationTLS = "replication_tls"
 
 // FeaturesOff returns the features that need a newer format than a fleet has.
 func FeaturesOff(format int) []Feature {

@@ -49,6 +49,8 @@ type Recovery struct {
 	Source string // where the ledger came from, for the event
 	By     string
 	At     time.Time
+	// Revoked names the API tokens that the new fleet does not accept.
+	Revoked []string
 }
 
 // recoveryGap keeps the IDs of a recovered fleet apart from those that hooks have already seen.
@@ -90,6 +92,7 @@ func (s *State) Recovered(r Recovery) *State {
 		c.Site = s.restoredSite(&c)
 		// What was still to be done may have been done or reverted since.
 		c.Operations = xslices.Filter(c.Operations, func(op model.Operation) bool { return op.Kind != model.MoveReplicas })
+		c.Records = c.Records.WithAll(func(r *model.Record) { r.Watch = model.Watch{} })
 		c.Recoveries = slices.Clone(c.Recoveries)
 		for n := range c.Recoveries {
 			c.Recoveries[n].PendingHooks = ""
@@ -97,7 +100,11 @@ func (s *State) Recovered(r Recovery) *State {
 		next.Clusters[name] = c
 	}
 	next.Paused = &model.Paused{By: r.By, At: r.At, Fleet: true, Reason: "the fleet was recovered from " + r.Source}
-	next.note(entry{epoch: next.Base + next.Index, at: r.At, by: r.By}, event.Event{Kind: event.FleetRecovered,
+	e := entry{epoch: next.Base + next.Index, at: r.At, by: r.By}
+	for _, name := range r.Revoked {
+		(&RevokeToken{Name: name}).apply(next, e)
+	}
+	next.note(e, event.Event{Kind: event.FleetRecovered,
 		Message: fmt.Sprintf("Recovered the fleet on node %s from %s. All clusters are paused.", self.Name, r.Source),
 		Details: map[string]string{"fleet": r.Fleet, "replaces": s.Fleet}})
 	return next

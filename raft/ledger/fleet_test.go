@@ -153,3 +153,12 @@ func TestABackupWithATokenOutOfOrderIsRefused(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestARecoveredFleetLacksTheRevokedTokens(t *testing.T) {
+	s, _ := founded(t)
+	s.Tokens = []Token{{Name: "kept"}, {Name: "leaked"}}
+	next := s.Recovered(Recovery{Fleet: "g", Node: Node{Name: "n2"}, Revoked: []string{"leaked"}})
+	if len(next.Tokens) != 1 || next.Tokens[0].Name != "kept" || len(s.Tokens) != 2 {
+		t.Errorf("%+v became %+v", s.Tokens, next.Tokens)
+	}
+}

@@ -22,10 +22,11 @@ func (d *Discover) apply(s *State, e entry) Result {
 	c, exists := s.Clusters[d.Cluster]
 	c.Name = d.Cluster
 	c.Observed = c.Observed || (d.Observe && !exists)
+	c.AwaitsChecks = c.AwaitsChecks || (d.Observe && d.AwaitsChecks && !exists)
 	added := slices.DeleteFunc(found, c.knows)
 	c.Servers = topology.SortAddrs(slices.Concat(c.Servers, added))
 	s.Clusters[d.Cluster] = c
-	if c.Observed && !exists {
+	if c.Observed && !exists && !c.AwaitsChecks {
 		s.note(e, observedEvent(c.Name))
 	}
 	if len(added) > 0 && c.Route.Epoch > 0 { // thousands of new clusters would displace all other events

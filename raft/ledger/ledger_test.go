@@ -129,6 +129,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.BeginOperation = op
 	case *UpdateOperation:
 		cmd.UpdateOperation = op
+	case *ConfirmData:
+		cmd.ConfirmData = op
 	case *EndManual:
 		cmd.EndManual = op
 	case *SetProperties:

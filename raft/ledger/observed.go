@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
@@ -12,12 +13,19 @@ import (
 type Manage struct {
 	Cluster string `json:"cluster"`
 	Expect  uint64 `json:"expect"` // as in [SetRoute]
+	// KeepsSettings sets [Cluster.KeepsSettings], also in a cluster that is managed already.
+	KeepsSettings bool `json:"keeps_settings,omitzero" feature:"kept_settings"`
 }
 
 func (t *Manage) cluster() string { return t.Cluster }
 
 func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 	switch {
+	case !c.Observed && t.KeepsSettings && !c.KeepsSettings:
+		c.KeepsSettings = true
+		s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Server: c.Route.Writer,
+			Message: fmt.Sprintf("Remora now keeps the settings of the servers of %s after each restart.", c.Name)})
+		return Result{Epoch: c.Route.Epoch}
 	case !c.Observed:
 		return refuse(RuleObserved, "Remora already manages %s", c.Name)
 	case c.Route.Writer == "":
@@ -26,10 +34,21 @@ func (t *Manage) change(s *State, c *Cluster, e entry) Result {
 		return c.refuseStale(t.Expect)
 	}
 	c.setRoute(c.Route.Writer, c.Route.Readers, nil, e)
-	c.Observed = false
+	c.Observed, c.AwaitsChecks, c.KeepsSettings = false, false, t.KeepsSettings
 	s.note(e, event.Event{Kind: event.Managed, Cluster: c.Name, Server: c.Route.Writer,
 		Message: fmt.Sprintf("Remora now manages %s. The primary is %s.", c.Name, c.Route.Writer)})
 	return Result{Epoch: e.epoch}
+}
+
+const keptSettings = "kept_settings"
+
+// Keeping reports whether Remora may set the kept settings of a cluster, or would after [Manage] if
+// it is observed. awaitsConsent is true if it is managed, and Manage would still allow that.
+func (s *State) Keeping(cluster string) (keeps, awaitsConsent bool) {
+	isOn := !slices.ContainsFunc(FeaturesOff(s.Version), func(f Feature) bool { return f.Name == keptSettings })
+	c, exists := s.Clusters[cluster]
+	keeps = isOn && (c.KeepsSettings || !exists || c.Observed)
+	return keeps, isOn && !keeps
 }
 
 // Release returns a cluster to observe mode. The route gets a new epoch, at which each sidecar
@@ -43,6 +62,10 @@ func (r *Release) cluster() string { return r.Cluster }
 
 func (r *Release) change(s *State, c *Cluster, e entry) Result {
 	switch {
+	case c.AwaitsChecks: // no proxy has had a route
+		c.AwaitsChecks = false
+		s.note(e, observedEvent(c.Name))
+		return Result{}
 	case c.Observed:
 		return refuse(RuleObserved, "cluster %s is already in observe mode", c.Name)
 	case c.Intent != nil:

@@ -53,8 +53,12 @@ func mergeRecords(r, o model.Record) model.Record {
 	r.Cloning, r.Manual, r.PrimaryChange = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
 		cmp.Or(r.PrimaryChange, o.PrimaryChange)
 	r.Strangers, r.Excluded = cmp.Or(r.Strangers, o.Strangers), cmp.Or(r.Excluded, o.Excluded)
+	r.TLS = cmp.Or(r.TLS, o.TLS)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Undo = o.Undo.With(r.Undo...)
+	for _, d := range o.Doubts {
+		r.Doubts = r.Doubts.With(d)
+	}
 	if o.Acks.May {
 		r.Acks.May, r.Acks.Until, r.Acks.Discarded = true, nil, cmp.Or(r.Acks.Discarded, o.Acks.Discarded)
 	}

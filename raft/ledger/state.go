@@ -89,6 +89,12 @@ type Cluster struct {
 	// Observed is true if Remora only monitors the cluster. Another tool controls it, and the route
 	// follows what that tool does. [Manage] ends this, and [Release] starts it again.
 	Observed bool `json:"observed,omitempty"`
+	// AwaitsChecks is true if the leader ends the observe mode as soon as the cluster passes the
+	// checks. That concerns only a new cluster: [Manage] and [Release] both end it.
+	AwaitsChecks bool `json:"awaits_checks,omitzero" since:"2"`
+	// KeepsSettings is true if a person has agreed that Remora sets the syncing of the servers. A
+	// cluster that an earlier release has begun to manage does not have it.
+	KeepsSettings bool `json:"keeps_settings,omitzero" since:"2"`
 	// Site is the record of a cluster with an upstream; nil: none.
 	Site *model.Site `json:"site,omitempty"`
 	// Paused is the pause of this cluster; nil: none. It may have ended. See [State.PauseOf].

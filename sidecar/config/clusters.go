@@ -12,21 +12,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// LoadClusters reads only the clusters of a file, with all defaults. It reads no secrets, and the
-// file needs no other settings. It does not check the names of commands and accounts.
-func LoadClusters(file string) (map[string]Cluster, error) {
-	content, err := readFile(file)
-	if err != nil {
-		return nil, fmt.Errorf("configuration: %w", err)
-	}
-	cfg, doc, err := content.parseKeys()
-	if err != nil {
-		return nil, err
-	}
-	cfg.validateClusters(doc.report)
-	return cfg.Clusters, doc.err()
-}
-
 // CheckClusters returns the errors in clusters that do not come from this node's file, with one
 // line for each. Such clusters must not make this node send a password to a server, or run a
 // statement, that its file does not permit. `before` are the clusters that the fleet has now.

@@ -133,7 +133,7 @@ type MySQL struct {
 	TLS      session.TLS        `yaml:"tls"`
 	// PublicKeys is a PEM file with the keys of servers that may receive the password.
 	PublicKeys string `yaml:"public_keys"`
-	// ReplicationTLS is "off", "on" or "verify". It applies to replicas without TLS options.
+	// ReplicationTLS is "off", "on" or "verify". It is the least protection of a new channel.
 	ReplicationTLS      string                      `yaml:"replication_tls"`
 	ReplicationTLSFiles session.ReplicationTLSFiles `yaml:"replication_tls_files"`
 	KeepSessionsOf      []string                    `yaml:"keep_sessions_of"` // users whose sessions Remora never kills

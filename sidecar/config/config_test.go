@@ -64,8 +64,14 @@ func TestTheExampleConfigurationsAreValid(t *testing.T) {
 		t.Fatalf("no example of a fleet: %v", err)
 	}
 	for _, file := range append(files, nodes...) {
-		if _, err := loadExample(t, file); err != nil {
+		cfg, err := loadExample(t, file)
+		if err != nil {
 			t.Error(err)
+		}
+		for name, c := range cfg.Clusters {
+			if c.Policy.Durability != policy.SemiSync {
+				t.Errorf("%s: cluster %s can lose transactions", file, name)
+			}
 		}
 	}
 	policies, err := filepath.Glob("../../examples/policies/*.yaml")
@@ -100,7 +106,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 		have.MySQL.ReplicationUser, have.MySQL.ReplicationPassword
 	want.Stores, want.Secret, want.Lease.File = have.Stores, have.Secret, have.DataDir+"/current-lease.json"
 	want.Webhooks, want.Commands, want.MySQL.Accounts = have.Webhooks, have.Commands, have.MySQL.Accounts
-	want.Sites = have.Sites
+	want.Sites, want.Policy.OptionalTables = have.Sites, have.Policy.OptionalTables
 	// The file shows empty lists as [].
 	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(),
 		cmpopts.IgnoreFields(Config{}, "File", "text", "latest")); diff != "" {
@@ -216,7 +222,7 @@ func TestMissingKeysHaveDefaults(t *testing.T) {
 }
 
 func TestAClusterPolicyOverridesTheCommonPolicy(t *testing.T) {
-	cfg := parse(t, minimal+`    policy: {durability: semi_sync, lag: {wait: 5s}, servers: [{match: "db1*", weight: 3}]}
+	cfg := parse(t, minimal+`    policy: {durability: async, lag: {wait: 5s}, servers: [{match: "db1*", weight: 3}]}
   other:
     seeds: ["db9:3306"]
     hostgroups: {writer: 30, reader: 40}
@@ -224,7 +230,7 @@ func TestAClusterPolicyOverridesTheCommonPolicy(t *testing.T) {
 policy: {anti_flap: 1m, lag: {max: 2s}, servers: [{match: "db*", region: here}]}
 `)
 	p := cfg.Clusters["main"].Policy
-	if p.Durability != policy.SemiSync || p.AntiFlap.String() != "1m0s" || p.Lag.Max.String() != "2s" ||
+	if p.Durability != policy.Async || p.AntiFlap.String() != "1m0s" || p.Lag.Max.String() != "2s" ||
 		p.Lag.Wait.String() != "5s" {
 		t.Errorf("%+v", p)
 	}
@@ -235,7 +241,7 @@ policy: {anti_flap: 1m, lag: {max: 2s}, servers: [{match: "db*", region: here}]}
 	if diff := cmp.Diff(common, cfg.Clusters["other"].Policy.Servers); diff != "" {
 		t.Errorf("an empty list removed the common rules:\n%s", diff)
 	}
-	if cfg.Clusters["other"].Policy.Durability != policy.Async || len(cfg.Policy.Servers) != 1 {
+	if cfg.Clusters["other"].Policy.Durability != policy.SemiSync || len(cfg.Policy.Servers) != 1 {
 		t.Error("the policy of one cluster changed another one, or the common policy")
 	}
 }

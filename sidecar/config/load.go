@@ -144,12 +144,13 @@ func decode(doc *yaml.Node, cfg *Config) error {
 	}
 	for name, n := range names.Clusters {
 		c := Cluster{Policy: cfg.Policy, Mode: cfg.Mode}
-		c.Policy.Servers = nil
+		c.Policy.Servers, c.Policy.Exceptions = nil, nil
 		if err := n.Decode(&c); err != nil {
 			return err
 		}
 		// The cluster's rules come after the common ones, so they override them value by value.
 		c.Policy.Servers = slices.Concat(cfg.Policy.Servers, c.Policy.Servers)
+		c.Policy.Exceptions = slices.Concat(cfg.Policy.Exceptions, c.Policy.Exceptions)
 		cfg.Clusters[name] = c
 	}
 	return nil

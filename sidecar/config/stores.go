@@ -204,6 +204,7 @@ func (s *Consul) Adapter(address, token string) consul.Config {
 func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error) {
 	s, _ := c.ConsulNamed(t.Consul)
 	cfg := templates.Config{
+		HidesOutput: true, DataDir: c.DataDir,
 		Source: t.Source, Destination: t.Destination, Check: t.Check, Reload: t.Reload,
 		ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
 		Socket: t.HAProxySocket, Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{

@@ -358,13 +358,13 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 // own returns a cluster's policy without the common rules for servers. So the index of each rule is
 // the same as in the file.
 func (c *Config) own(p policy.Policy) policy.Policy {
-	p.Servers = p.Servers[len(c.Policy.Servers):]
+	p.Servers, p.Exceptions = p.Servers[len(c.Policy.Servers):], p.Exceptions[len(c.Policy.Exceptions):]
 	return p
 }
 
 // inherited reports whether the common policy has the same error. It is then reported only there.
 func inherited(common policy.Policy, key, fault string) bool {
-	common.Servers = nil
+	common.Servers, common.Exceptions = nil, nil
 	found := false
 	validatePolicy(common, "", func(path, format string, args ...any) {
 		found = found || (path == "."+key && fmt.Sprintf(format, args...) == fault)

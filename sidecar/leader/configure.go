@@ -29,11 +29,14 @@ func (t *Term) Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigRe
 	state := t.Ports.Consensus.State()
 	reply, next := api.ConfigReply{Version: state.Specs.Version}, map[string]policy.Cluster{}
 	maps.Copy(next, state.Specs.Clusters)
-	maps.Copy(next, r.Clusters)
+	cfg := t.Config.Current()
+	inherited := cfg.ClusterFile().Defaults(state.Specs.Clusters).NewCluster()
+	for name, spec := range r.Clusters {
+		next[name] = spec.Completed(next[name]).Completed(inherited)
+	}
 	for _, name := range r.Remove {
 		delete(next, name)
 	}
-	cfg := t.Config.Current()
 	if err := errors.Join(cfg.CheckClusters(next, state.Specs.Clusters),
 		cfg.CheckSiteLinks(next, r.SiteLinks)); err != nil {
 		return reply, fmt.Errorf("%w: %w", api.ErrBadInput, err)
@@ -96,7 +99,8 @@ func (t *Term) manageAgain(ctx context.Context, before *ledger.State, clusters [
 		if ctl == nil || before.Observes(name) || !t.Ports.Consensus.State().Observes(name) {
 			continue
 		}
-		if _, err := ctl.Manage(ctx, api.ManageRequest{By: by}, nil); err != nil && t.Ports.Consensus.State().Observes(name) {
+		_, err := ctl.Manage(ctx, api.ManageRequest{By: by, Force: true}, nil)
+		if err != nil && t.Ports.Consensus.State().Observes(name) {
 			failed = errors.Join(failed, fmt.Errorf("cluster %s could not be removed and is now in observe mode, "+
 				"without automatic failover; retry the removal, or run `remora cluster manage %[1]s`", name))
 		}
@@ -207,7 +211,7 @@ func (t *Term) releaseForRemoval(ctx context.Context, cluster string, r api.Mana
 	if ctl == nil || state.Clusters[cluster].Route.Epoch == 0 {
 		return nil
 	}
-	if !state.Observes(cluster) {
+	if !state.Observes(cluster) || state.Clusters[cluster].AwaitsChecks {
 		plan, err := ctl.Release(ctx, r)
 		if err == nil && len(plan.Refusals) > 0 {
 			err = &api.RefusedError{Refusals: plan.Refusals,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -57,6 +58,8 @@ type Controller struct {
 	passwordTestedAt time.Time
 	// replicatesSince is since when replicas with a manual state have been seen replicating.
 	replicatesSince map[topology.Addr]time.Time
+	// failedChecks are the reasons against the last attempt of manageWhenReady.
+	failedChecks atomic.Pointer[[]model.Refusal]
 
 	mu            sync.Mutex
 	examination   model.Examination // of the last cycle, for the status
@@ -88,6 +91,7 @@ type Controller struct {
 	preparer   *recovery.Preparer
 	heartbeats *heartbeat.Heartbeats
 	names      *proxyNames
+	tables     *tableNames
 	operations *operations
 	rescue     *rescue.Steps
 	site       *site
@@ -104,6 +108,9 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 		ctl.LedgerChanged.Listen(ctl.cluster, ctl.job.Ask),
 	}
 	ctl.wake()
+	if ctl.Ports.Manage != nil {
+		running.Go(func() { ctl.manageWhenReady(ctx) })
+	}
 	if ctl.heartbeats.Servers != nil {
 		running.Go(func() { ctl.heartbeats.Run(ctx) })
 	}
@@ -116,6 +123,7 @@ func (ctl *Controller) start(ctx context.Context, running *sync.WaitGroup) (end 
 			ctl.background.Wait()
 			ctl.queries.Samples.Wait()
 			ctl.names.samples.Wait()
+			ctl.tables.samples.Wait()
 			ctl.sessions.Release()
 		})
 	}
@@ -247,6 +255,7 @@ func (ctl *Controller) act(ctx context.Context, state cycleState, c *assess.Clus
 		ctl.refresher.ExpectAnswer()
 		return ctl.refresher.ReadAgain(ctx, c.Input) // otherwise the answers start the next cycle
 	case stateRecovering:
+		ctl.updateRecords(ctx, c) // only doubts change now
 		if c.IsNewRouteCommitted() {
 			ctl.heartbeats.Follow(c.PrimaryAddr)
 		}
@@ -297,6 +306,7 @@ func (ctl *Controller) maintain(ctx context.Context, c *assess.Cluster, v *model
 	ctl.discovery.ForgetConsumers(ctx, c)
 	ctl.recordPassword(ctx, c.Input)
 	ctl.queries.Refresh(ctx, c.Input)
+	ctl.tables.compareSoon(ctx, c)
 	ctl.keepSessions(ctx, c.Input, v)
 	repairs := ctl.hooks.GateRepairs(ctx, c, v)
 	ctl.repairs.startAll(ctx, c, repairs)
@@ -368,6 +378,9 @@ func (ctl *Controller) adopt(ctx context.Context, c *assess.Cluster) bool {
 	}
 	if ctl.awaitsRegistrations() {
 		ctl.refresher.ExpectAnswer()
+		return false
+	}
+	if !c.Observed && ctl.keepWaitCount(ctx, c) != nil {
 		return false
 	}
 	site := c.Site

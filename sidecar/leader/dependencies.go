@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/preflight"
 	"github.com/remora-ha/remora/sidecar/rescue"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -80,6 +81,9 @@ type Ports struct {
 	// read.
 	ReadSeed func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View
 
+	// Manage is `remora cluster manage` with all its checks; nil: only a person ends the observe mode.
+	Manage func(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error)
+
 	// AskSite returns the report of the fleet of another site; nil: none.
 	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)
 
@@ -101,6 +105,8 @@ type termState struct {
 	survey      *survey.Survey
 	activity    *survey.Activity
 	unreachable *unreachableServers
+	comparing   async.Turn  // limits the comparisons of table names in a large fleet
+	checking    async.Limit // the clusters that are checked for management at the same time
 	// handover explains the leadership transfer in progress; nil if there is none.
 	handover *atomic.Pointer[string]
 	ended    chan struct{} // closed when the term is over
@@ -188,13 +194,13 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		Proposer: t.Proposer, Evidence: t.Evidence, Background: ctl.background, Raft: deps.Ports.Consensus,
 		Commands: deps.Ports.Commands, Recorder: t.Recorder})
 	ctl.queries = discovery.NewQueries(cluster, deps.Log, t.Proposer, deps.Ports.Consensus, ctl.adapters.Querier)
-	ctl.names = newProxyNames(ctl)
+	ctl.names, ctl.tables = newProxyNames(ctl), newTableNames(ctl)
 	ctl.outages = &history.Outages{Cluster: cluster, Log: deps.Log, Proposer: t.Proposer, Raft: deps.Ports.Consensus}
 	ctl.operations = &operations{Controller: ctl, deciding: make(async.Turn, 1), progress: map[string]model.Progress{}}
 	ctl.site = newSite(ctl)
 	cloner := &cloning.Cloner{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
 		Raft: deps.Ports.Consensus, Commands: deps.Ports.Commands, Servers: ctl.adapters.Servers,
-		Refresher: ctl.refresher, ForgetDropped: deps.Tests.ForgetDropped, Provisioner: ctl.adapters.Provisioner,
+		Refresher: ctl.refresher, ForgetDropped: ctl.forgetData, Provisioner: ctl.adapters.Provisioner,
 		NoteCopy: ctl.operations.noteCopy}
 	ctl.rescue = &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
 		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Rescuer}

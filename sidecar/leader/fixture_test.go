@@ -48,6 +48,10 @@ type node struct {
 // ownTables is the result of every comparison of tables. The function may be nil.
 type ownTables struct{ names func() []string }
 
+func (*ownTables) FindMissingTables(context.Context, *model.TableQuestion) model.TableNames {
+	return model.TableNames{}
+}
+
 func (x *ownTables) CompareTables(_ context.Context, a, primary topology.Addr) model.OwnTables {
 	found := model.OwnTables{Server: a, Primary: primary}
 	if x.names != nil {
@@ -172,8 +176,9 @@ func newFixture() fixture {
 	cfg := config.Default()
 	cfg.Node = "n1"
 	cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1"}, {Name: "n2", API: "n2:1"}, {Name: "n3", API: "n3:1"}}
+	cfg.Policy.Durability = policy.Async // the servers of these tests have no semi-sync
 	cfg.Clusters = map[string]config.Cluster{"main": {
-		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: policy.Default(),
+		Seeds: []topology.Addr{fake.A}, Hostgroups: proxysql.Hostgroups{Writer: 10, Reader: 20}, Policy: cfg.Policy,
 	}}
 	f := fixture{raft: fake.NewRaft("n2"), peer: &fake.Peer{GrantsLease: true}}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }

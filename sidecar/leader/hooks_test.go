@@ -34,13 +34,13 @@ func TestAHookThatFailsStopsAFailoverUntilItIsTriedAgain(t *testing.T) {
 		s.set(fake.A, true)
 		fake.AdvanceTime(5 * time.Second)
 		s.want("history", s.history(),
-			"main-1 aborted, before_failover 1: 3 asked\nbefore a said no, on_detection 1: 0 ok, on_failure 1: 0 ok")
+			"main-1 aborted, before_failover 1: 3 asked\nremora: before a said no, on_detection 1: 0 ok, on_failure 1: 0 ok")
 		s.want("nothing was changed", s.done())
 		if s.main().Intent != nil || s.main().Route.Writer != fake.A {
 			t.Error("an intent was begun")
 		}
 		if said := d.LastExamination().Decision.Message; !strings.Contains(said,
-			`hook before_failover 1 failed on n1: it exited with code 3; its last output was "before a said no"`) {
+			`hook before_failover 1 failed on n1: it exited with code 3; it said "before a said no"`) {
 			t.Errorf("the cluster's sentence is %s", said)
 		}
 		fake.AdvanceTime(20 * time.Second)
@@ -132,13 +132,13 @@ func TestAHookRefusesASwitchover(t *testing.T) {
 		var refused *api.RefusedError
 		if !errors.As(err, &refused) || len(refused.Refusals) != 1 || refused.Refusals[0].Rule != "hook" ||
 			!strings.Contains(err.Error(),
-				`hook before_switchover 2 failed on n1: it exited with code 3; its last output was "second said no"`) {
+				`hook before_switchover 2 failed on n1: it exited with code 3; it said "second said no"`) {
 			t.Errorf("the refusal is %v", err)
 		}
 		fake.AdvanceTime(time.Second)
 		s.want("commands", s.lines(), "first", "second", "failed aborted")
 		s.want("history", s.history(),
-			"main-1 aborted, before_switchover 1: 3 asked\nfirst said no, before_switchover 2: 3 asked\nsecond said no, on_failure 1: 3 asked\nfailed aborted said no")
+			"main-1 aborted, before_switchover 1: 3 asked\nremora: first said no, before_switchover 2: 3 asked\nremora: second said no, on_failure 1: 3 asked\nremora: failed aborted said no")
 		s.want("nothing was changed", s.done())
 		reply, err := s.Recover(context.Background(), "main", switchover("r1"))
 		if err != nil || reply.Recovery != "main-1" {

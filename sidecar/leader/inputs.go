@@ -25,7 +25,10 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	ctl.memory.Remember(&c, time.Now())
 	c.Attempts = ctl.runner.Attempts.During(c.Intent)
 	c.Reverts = ctl.rescue.Running()
-	c.Preparation = ctl.catchUp.current()
+	c.Preparation, c.TableNames = ctl.catchUp.current(), ctl.tables.last()
+	if failed := ctl.failedChecks.Load(); failed != nil && c.AwaitsChecks {
+		c.FailedChecks = *failed
+	}
 	ctl.site.facts(&c)
 	c.Operations = ctl.operations.withProgress(c.Operations)
 	c.FirstSeen.Ended = ctl.RecoveryEnds.At(ctl.cluster, c.Last)
@@ -218,5 +221,6 @@ func (ctl *Controller) assessed() *assess.Cluster {
 // RunPreflight tests the servers now, and returns whether a failover would work.
 func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
 	ctl.Tests.TestNow(ctx, ctl.cluster)
+	ctl.tables.compareNow(ctx)
 	return decision.Examine(ctl.assessed()).Readiness
 }

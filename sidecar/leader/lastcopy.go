@@ -11,8 +11,9 @@ import (
 	"github.com/remora-ha/remora/failover/operation"
 )
 
-// TableComparer finds the tables that a clone would delete. [mysql.Servers] describes the method.
+// TableComparer compares the tables of servers. [mysql.Servers] describes the methods.
 type TableComparer interface {
+	FindMissingTables(ctx context.Context, q *model.TableQuestion) model.TableNames
 	CompareTables(ctx context.Context, addr, primary topology.Addr) model.OwnTables
 }
 

@@ -46,8 +46,14 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	}
 	defer ctl.turn.End()
 	c, unread := ctl.readAll(ctx, nil)
+	if c.AwaitsConsent {
+		return ctl.consent(ctx, c, r)
+	}
 	reply.ManagePlan = kind.Of(c).PlanManage(c)
-	reply.Refusals = append(reply.Refusals, doctor...)
+	reply.Refusals = decision.ManageRefusals(c, slices.Concat(reply.Refusals, doctor, unreadProxies(c)), r.Force)
+	if r.IsAutomatic {
+		reply.Add(decision.RefuseUnattended(c))
+	}
 	if unread != "" {
 		reply.Refusals = append(reply.Refusals, notRead(unread))
 	}
@@ -58,8 +64,11 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 		return reply, &api.RefusedError{Refusals: reply.Refusals,
 			Message: fmt.Sprintf("Remora cannot manage %s: %s", ctl.cluster, reply.Refusals[0])}
 	}
+	if err := ctl.keepWaitCount(ctx, c); err != nil {
+		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, err)
+	}
 	res, err := ctl.Proposer.Commit(ctx, ledger.Command{By: r.By, Manage: &ledger.Manage{Cluster: ctl.cluster,
-		Expect: c.Snapshot.Route.Epoch}})
+		Expect: c.Snapshot.Route.Epoch, KeepsSettings: true}})
 	if res.IsRefused() {
 		return reply, &api.RefusedError{Message: res.Refused}
 	}
@@ -79,14 +88,19 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 // Release returns the cluster to observe mode, or only says what that would change.
 func (ctl *Controller) Release(ctx context.Context, r api.ManageRequest) (reply api.ManageReply, err error) {
 	ctl.awaitReaders(ctx)
-	changes, unplanned := ctl.planReleases(ctx)
+	changes, unplanned := []model.ManageChange{}, []model.Refusal(nil)
+	if !ctl.observes() {
+		changes, unplanned = ctl.planReleases(ctx)
+	}
 	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
 		return reply, err
 	}
 	defer ctl.turn.End()
 	c, _ := ctl.readAll(ctx, nil)
 	reply.ManagePlan = decision.PlanRelease(c)
-	reply.Warnings = append(kind.Of(c).Leftovers(c), decision.WarnOfEmptyPods(c)...)
+	if !c.AwaitsChecks {
+		reply.Warnings = append(kind.Of(c).Leftovers(c), decision.WarnOfEmptyPods(c)...)
+	}
 	if len(reply.Refusals) == 0 {
 		reply.Changes, reply.Refusals = changes, append(reply.Refusals, unplanned...)
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
-	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
 
@@ -250,14 +249,14 @@ func (o *operations) runCommand(ctx context.Context, op *model.Operation, a topo
 	ended := make(chan hooks.Result, 1)
 	go func() {
 		out := o.Ports.Commands.Run(context.WithoutCancel(ctx), hooks.Command{Args: hooks.Shell(values.Expand(line)),
-			Env: values.Environment(), Timeout: op.Timeout.D()})
+			Env: values.Environment(), Timeout: op.Timeout.D(), Name: "restart-" + o.cluster})
 		o.Log.Info("restart command ended", "operation", op.ID, "server", a, "exit", out.Exit, "took", out.Took,
-			"output", out.Output)
+			"message", hooks.Message(out.Output))
 		ended <- out
 	}()
 	select {
 	case out := <-ended:
-		return cloning.CommandError(out)
+		return out.Failure()
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -17,6 +17,9 @@ import (
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
+	if r.Kind == model.KindSwitchover {
+		ctl.tables.compareNow(ctx)
+	}
 	if r.MayCatchUp && !r.DryRun {
 		return ctl.switchOverAfterCatchUp(ctx, r)
 	}

@@ -29,13 +29,22 @@ func (ctl *Controller) updateRecords(ctx context.Context, c *assess.Cluster) boo
 	changed := xslices.Filter(c.ChangedRecords(ctl.executor.ReadDuringGTIDReset(&c.Snapshot)...),
 		func(r model.Record) bool {
 			encoded, _ := json.Marshal(r)
-			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord
+			return slices.Contains(c.Snapshot.Route.Servers, r.Addr) && len(encoded) <= largestRecord &&
+				ctl.wouldChange(c.Records.Of(r.Addr), r)
 		})
 	return len(changed) > 0 && ctl.commit(ctx, "server records not updated",
 		ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: changed}}) &&
 		slices.ContainsFunc(changed, func(r model.Record) bool {
 			return !reflect.DeepEqual(r.Taints, c.Records.Of(r.Addr).Taints)
 		})
+}
+
+// wouldChange reports whether a record still differs without the parts that the format of the fleet
+// lacks. Otherwise each cycle would commit it again.
+func (ctl *Controller) wouldChange(stored, next model.Record) bool {
+	update := ledger.Command{UpdateRecords: &ledger.UpdateRecords{Cluster: ctl.cluster, Records: []model.Record{next}}}
+	kept, err := update.Without(ledger.FeaturesOff(ctl.Ports.Consensus.State().Version))
+	return err != nil || !reflect.DeepEqual(kept.UpdateRecords.Records, []model.Record{stored})
 }
 
 // correctLosses commits what an old primary shows about the loss of its recovery.

@@ -79,7 +79,7 @@ func (ctl *Controller) acceptRestored(ctx context.Context, r api.OperationReques
 		slices.Contains([]string{model.RuleRequest, model.RuleBusy}, refusal.Rule)) {
 		return "", nil
 	}
-	if ctl.Tests.ForgetDropped(r.Server); refusal != nil && refusal.Rule == model.RuleTarget {
+	if ctl.forgetData(r.Server); refusal != nil && refusal.Rule == model.RuleTarget {
 		return "", nil
 	}
 	// A server that cannot follow the primary may belong to another cluster.

@@ -234,7 +234,7 @@ func TestACloneByCommand(t *testing.T) {
 		fails := true
 		s.answers(func(string) (hooks.Result, time.Duration) {
 			if fails {
-				return hooks.Result{Exit: 1, Output: "no space", Err: errors.New("it exited with code 1")}, 2 * time.Minute
+				return hooks.Result{Exit: 1, Output: "remora-host: no space", Err: errors.New("it exited with code 1")}, 2 * time.Minute
 			}
 			delete(s.has, fake.B)
 			return hooks.Result{}, 2 * time.Minute

@@ -43,6 +43,7 @@ type stage struct {
 	lag      topology.Duration                               // of all replicas
 	has      map[topology.Addr]string                        // GTID set of servers that differ from the others
 	born     time.Time                                       // when all servers started; zero: unknown
+	encrypts bool                                            // the replicas use TLS
 	unsynced bool                                            // the servers do not sync their commits
 	mysql    bool                                            // MySQL, which has a clone function, instead of MariaDB
 	purged   bool                                            // binary logs with extra transactions were purged
@@ -117,6 +118,7 @@ func (s *stage) probe(a topology.Addr) topology.View {
 	if src := s.source[a]; src != "" {
 		one := topology.Source{Addr: src, IO: topology.ThreadYes, SQL: topology.ThreadYes, GTID: true, Received: st.Executed,
 			HeartbeatPeriod: topology.Duration(500 * time.Millisecond), Lag: &lag, Silence: &zero}
+		one.TLS.On = s.encrypts
 		switch {
 		case s.stopped[a]:
 			one.IO, one.SQL, one.Silence, one.Lag = topology.ThreadNo, topology.ThreadNo, nil, nil
@@ -268,7 +270,7 @@ func (s *stage) want(what string, got []string, want ...string) {
 func one(line string) []policy.Hook { return []policy.Hook{{Command: line}} }
 
 func no(line string) (hooks.Result, time.Duration) {
-	return hooks.Result{Exit: 3, Output: "asked\n" + line + " said no", Err: errors.New("it exited with code 3")},
+	return hooks.Result{Exit: 3, Output: "asked\nremora: " + line + " said no", Err: errors.New("it exited with code 3")},
 		100 * time.Millisecond
 }
 

@@ -40,6 +40,8 @@ func New(deps Dependencies, number uint64) *Term {
 		Evidence: reporting.NewEvidence(deps.Config.Lease, deps.Ports.Clock().Boot),
 		activity: survey.NewActivity(), handover: &atomic.Pointer[string]{}, ended: make(chan struct{}),
 		unreachable: &unreachableServers{of: map[string]map[string][]topology.Addr{}},
+		comparing:   make(async.Turn, sharedComparisons),
+		checking:    make(async.Limit, maxChecks),
 	}
 	t.Proposer.Format = func() int { return deps.Ports.Consensus.State().Version }
 	t.Evidence.ClusterOf = deps.Observer.ClusterOf

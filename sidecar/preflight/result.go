@@ -33,6 +33,9 @@ func merge(before, now result) result {
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
+	if len(now.Setup.Variables) == 0 {
+		now.Setup = before.Setup
+	}
 	now.CompareDatabases(&before.ServerTest, time.Now())
 	if now.hasPreflight {
 		now.preflightAt, now.refusedReplication = now.At, before.refusedReplication.after(now.Replication, now.At)

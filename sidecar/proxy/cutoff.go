@@ -48,8 +48,9 @@ type cutoff struct {
 	log      *slog.Logger
 }
 
-// NewCutoff returns nil if no method is configured.
-func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff, error) {
+// NewCutoff returns nil if no method is configured. dataDir gets the output of failed commands, and
+// may be empty.
+func NewCutoff(methods []config.Cutoff, admin, dataDir string, log *slog.Logger) (Cutoff, error) {
 	if len(methods) == 0 {
 		return nil, nil //nolint:nilnil // a cutoff is optional
 	}
@@ -59,11 +60,12 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 			c.Timeout = config.DefaultCutoffTimeout
 		}
 		l.timeouts = append(l.timeouts, c.Timeout.D())
+		configured := command{args: c.Command, timeout: c.Timeout.D(), runner: hooks.Runner{DataDir: dataDir}}
 		switch {
 		case c.Method == config.Stop && c.PIDFile != "":
 			l.methods = append(l.methods, stopMethod{c.PIDFile})
 		case c.Method == config.Stop:
-			l.methods = append(l.methods, stopCommandMethod{command{c.Command, c.Timeout.D()}, admin})
+			l.methods = append(l.methods, stopCommandMethod{configured, admin})
 		case c.Method == config.Filter:
 			uid, err := lookUpUser(c.User)
 			if err != nil {
@@ -78,7 +80,7 @@ func NewCutoff(methods []config.Cutoff, admin string, log *slog.Logger) (Cutoff,
 		case c.Method != config.Hook:
 			return nil, fmt.Errorf("proxysql.fencing: unknown method %q; use stop, filter or hook", c.Method)
 		default:
-			l.methods = append(l.methods, hookMethod{command{c.Command, c.Timeout.D()}})
+			l.methods = append(l.methods, hookMethod{configured})
 		}
 	}
 	return l, nil
@@ -113,20 +115,22 @@ func (l *cutoff) Release(ctx context.Context, cluster string) error {
 type command struct {
 	args    []string
 	timeout time.Duration
+	runner  hooks.Runner
+	isOwn   bool // Remora has written it, so neither it nor its output has a secret
 }
 
 func (c command) run(ctx context.Context, do, cluster string, servers []topology.Addr) error {
 	names := xslices.Map(servers, func(s topology.Addr) string { return string(s) })
-	r := hooks.Runner{}.Run(ctx, hooks.Command{Args: c.args, Timeout: c.timeout, Env: []string{
+	r := c.runner.Run(ctx, hooks.Command{Args: c.args, Timeout: c.timeout, Name: "fencing", Env: []string{
 		"REMORA_DO=" + do, "REMORA_CLUSTER=" + cluster, "REMORA_SERVERS=" + strings.Join(names, " "),
 	}})
 	if r.Err == nil {
 		return nil
 	}
-	if r.Output != "" {
+	if c.isOwn && r.Output != "" {
 		return fmt.Errorf("%s: %w: %s", strings.Join(c.args, " "), r.Err, r.Output)
 	}
-	return fmt.Errorf("%s: %w", strings.Join(c.args, " "), r.Err)
+	return fmt.Errorf("%s: %w", hooks.Program(c.args), r.Failure())
 }
 
 // hookMethod runs a command that cuts ProxySQL off, for example by a power switch. Remora trusts

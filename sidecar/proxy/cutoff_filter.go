@@ -28,14 +28,14 @@ func (r filterMethod) cut(ctx context.Context, cluster string, servers []topolog
 	if err != nil {
 		return fmt.Errorf("packet filter: %w", err)
 	}
-	if err := (command{[]string{"nft", rules}, r.timeout}).run(ctx, "fence", cluster, servers); err != nil {
+	if err := r.nft(rules).run(ctx, "fence", cluster, servers); err != nil {
 		return fmt.Errorf("packet filter: %w", err)
 	}
 	return nil
 }
 
 func (r filterMethod) release(ctx context.Context, cluster string) error {
-	if err := (command{[]string{"nft", deleteTable(cluster)}, r.timeout}).run(ctx, "release", cluster, nil); err != nil {
+	if err := r.nft(deleteTable(cluster)).run(ctx, "release", cluster, nil); err != nil {
 		return fmt.Errorf("packet filter: %w", err)
 	}
 	return nil
@@ -92,4 +92,8 @@ func resolve(ctx context.Context, host string) ([]net.IP, error) {
 		ips[i] = a.IP
 	}
 	return ips, nil
+}
+
+func (r filterMethod) nft(rules string) command {
+	return command{args: []string{"nft", rules}, timeout: r.timeout, isOwn: true}
 }

@@ -63,7 +63,7 @@ func runCutoff(t *testing.T, methods ...config.Cutoff) (CutoffResult, error) {
 			methods[i].Timeout = topology.Duration(10 * time.Second)
 		}
 	}
-	l, err := NewCutoff(methods, "127.0.0.1:1", slog.New(slog.DiscardHandler))
+	l, err := NewCutoff(methods, "127.0.0.1:1", "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	say := config.Cutoff{Method: config.Hook, Command: []string{"sh", "-c",
 		`echo "$REMORA_DO $REMORA_CLUSTER $REMORA_SERVERS" >>` + file}}
-	fail := config.Cutoff{Method: config.Hook, Command: []string{"sh", "-c", "echo out of order; exit 3"}}
+	fail := config.Cutoff{Method: config.Hook, Command: []string{"sh", "-c", "echo hunter2; echo remora: out of order; exit 3"}}
 	hang := config.Cutoff{Method: config.Hook, Command: []string{"sleep", "1000"},
 		Timeout: topology.Duration(50 * time.Millisecond)}
 	none := config.Cutoff{Method: config.Stop, PIDFile: filepath.Join(t.TempDir(), "none")}
@@ -138,7 +138,7 @@ func TestCutoffStopsAfterTheFirstSuccess(t *testing.T) {
 	}
 	cut, err := runCutoff(t, none, fail, hang)
 	if cut != (CutoffResult{}) || err == nil || !strings.Contains(err.Error(), "exited with code 3: out of order") ||
-		!strings.Contains(err.Error(), "sleep 1000: the command was cancelled and killed") {
+		!strings.Contains(err.Error(), "sleep: the command was cancelled and killed") || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("%+v, %v", cut, err)
 	}
 }
@@ -149,7 +149,7 @@ func TestStopCommandIsVerified(t *testing.T) {
 		t.Fatal(err)
 	}
 	methods := []config.Cutoff{{Method: config.Stop, Command: []string{"true"}, Timeout: topology.Duration(time.Second)}}
-	l, err := NewCutoff(methods, listener.Addr().String(), slog.New(slog.DiscardHandler))
+	l, err := NewCutoff(methods, listener.Addr().String(), "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,11 +172,11 @@ func TestInvalidCutoffsAreRefused(t *testing.T) {
 		if want == "the sidecar's user" && os.Getuid() != 0 {
 			continue
 		}
-		if l, err := NewCutoff([]config.Cutoff{method}, "", slog.New(slog.DiscardHandler)); err == nil {
+		if l, err := NewCutoff([]config.Cutoff{method}, "", "", slog.New(slog.DiscardHandler)); err == nil {
 			t.Errorf("%s: %v", want, l)
 		}
 	}
-	if l, err := NewCutoff(nil, "", nil); l != nil || err != nil {
+	if l, err := NewCutoff(nil, "", "", nil); l != nil || err != nil {
 		t.Errorf("none: %v, %v", l, err)
 	}
 }
@@ -241,7 +241,7 @@ func TestAPacketFilterCutsOneUserOff(t *testing.T) {
 	server := topology.MustParseAddr(listener.Addr().String())
 	cluster := fmt.Sprintf("test-%d", server.Port())
 	l, err := NewCutoff([]config.Cutoff{{Method: config.Filter, User: "nobody",
-		Timeout: topology.Duration(10 * time.Second)}}, "", slog.New(slog.DiscardHandler))
+		Timeout: topology.Duration(10 * time.Second)}}, "", "", slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func (p *Local) ObservedClusters() (names []string) {
 // observe reports what ProxySQL does, and what `remora cluster manage` would change there.
 func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Duration {
 	want.Mode = topology.Open
-	k.isTakingOver = true
+	k.isTakingOver = !k.Ledger.State().Clusters[k.cluster].AwaitsChecks
 	hg := k.hostgroups()
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()

@@ -30,9 +30,6 @@ type Dependencies struct {
 	LedgerChanged *async.Signals // notified when the ledger changes, by cluster
 	// Servers returns the servers of a cluster.
 	Servers func(cluster string) []topology.Addr
-	// ReadsManageable reports whether this node has read a server that is in no group. It is nil on
-	// an agent.
-	ReadsManageable func(cluster string) bool
 	// RoundTrip returns the round trip from this node to a server; zero if it is unknown. It is nil on
 	// an agent.
 	RoundTrip func(topology.Addr) time.Duration

@@ -271,13 +271,13 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 // not the disk and not ProxySQL. Remora may be unable to manage it, so its writer stays open. A
 // failover does not rely on the lease of such a proxy, see [ledger.Cluster.Promotable].
 //
-// A node without a ledger may be one of a running fleet that has lost its disk. So it fences as
-// soon as it reads a server that Remora could manage. Agents always belong to a running fleet.
+// A node that joins belongs to a running fleet, like each agent. Another node without a ledger may
+// have lost its disk, so it fences a proxy that Remora has configured before.
 func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want topology.Route) bool {
 	if want.Epoch+k.Acknowledged.Route(k.cluster).Epoch+k.newestEpoch > 0 || k.Config.IsAgent() {
 		return false
 	}
-	if state.Fleet == "" && (len(k.Config.Join) > 0 || k.ReadsManageable(k.cluster)) {
+	if state.Fleet == "" && len(k.Config.Join) > 0 {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
@@ -287,7 +287,10 @@ func (k *reconciler) isUnrouted(ctx context.Context, state *ledger.State, want t
 	if k.newestEpoch > 0 { // a new ledger must continue above it
 		k.setState(k.States.Of(k.cluster))
 	}
-	return p.NewestEpoch == 0 && (err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy))
+	if p.NewestEpoch > 0 || (state.Fleet == "" && p.WasManaged) {
+		return false
+	}
+	return err == nil || isRefused(err) || errors.Is(err, proxysql.ErrBusy)
 }
 
 // differs reports whether ProxySQL does not have a route yet.
@@ -352,7 +355,8 @@ var errLeaseEnds = errors.New("the lease expired during the request to ProxySQL"
 func endedByLease(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errLeaseEnds) }
 
 // hostgroups permits the removal of conflicts for the first route after the observe mode, because
-// the operator has requested that with `remora cluster manage`.
+// the operator has requested that with `remora cluster manage`. Nobody has done so for a cluster
+// that Remora manages by itself after the checks.
 func (k *reconciler) hostgroups() proxysql.Hostgroups {
 	hg := k.groups
 	hg.RemoveConflicts = hg.RemoveConflicts || k.isTakingOver

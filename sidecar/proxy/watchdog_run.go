@@ -79,7 +79,7 @@ func RunWatchdog(ctx context.Context, cfg WatchdogConfig, log *slog.Logger) erro
 	if err != nil {
 		return fmt.Errorf("watchdog: %w", err)
 	}
-	cutoff, err := NewCutoff(cfg.Fencing, cfg.Admin, log)
+	cutoff, err := NewCutoff(cfg.Fencing, cfg.Admin, "", log)
 	if err != nil {
 		return fmt.Errorf("watchdog: %w", err)
 	}

@@ -103,6 +103,10 @@ func change(t *testing.T, name string, f reflect.Value) {
 	case reflect.Pointer:
 		f.Set(reflect.New(f.Type().Elem()))
 	case reflect.Struct:
+		if tls, ok := f.Addr().Interface().(*topology.ChannelTLS); ok {
+			tls.On = !tls.On
+			return
+		}
 		f.Set(reflect.ValueOf(gtid.MustParse("0-1-5")))
 	case reflect.Slice:
 		f.Set(reflect.Append(f, reflect.Zero(f.Type().Elem())))

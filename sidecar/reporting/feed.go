@@ -148,7 +148,7 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 // forAgents removes from a cluster what its desired route does not depend on.
 func forAgents(c ledger.Cluster) ledger.Cluster {
 	reduced := ledger.Cluster{Name: c.Name, Servers: c.Servers, Route: c.Route, Observed: c.Observed,
-		Overrides: c.Overrides}
+		AwaitsChecks: c.AwaitsChecks, Overrides: c.Overrides}
 	if in := c.Intent; in != nil {
 		reduced.Intent = &model.Intent{
 			ID: in.ID, Cluster: in.Cluster, Kind: in.Kind, From: in.From, Epoch: in.Epoch, At: in.At,

@@ -29,13 +29,15 @@ var rules = []rule{
 	{pkg: "failover/explain/refuse", pure: true, imports: "failover/explain/say failover/model failover/model/topology"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
+	{pkg: "failover/explain/condition", pure: true, imports: model + "failover/assess", tests: "test/scene"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair failover/routing test/scene"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/replication/plan failover/replication/repair test/scene"},
-	{pkg: "failover/replication/repair", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
+	{pkg: "failover/replication/repair", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion " +
+		"failover/explain/condition",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/routing test/scene"},
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
@@ -54,7 +56,7 @@ var rules = []rule{
 		pkg:  "failover/replication/decision",
 		pure: true,
 		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan " +
-			"failover/replication/promotion failover/replication/repair failover/replication/moves",
+			"failover/replication/promotion failover/replication/repair failover/replication/moves failover/explain/condition",
 		tests: "failover/routing test/scene",
 	},
 	{pkg: "failover/kind", pure: true,
@@ -69,7 +71,7 @@ var rules = []rule{
 	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis failover/explain/condition"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -114,7 +116,7 @@ var rules = []rule{
 	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
 	{
 		pkg: "mysql",
-		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog " +
+		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog failover/explain/condition " +
 			"mysql/accounts mysql/client mysql/dialect mysql/session mysql/sqltext",
 		tests: "mysql/probe test/endpoints test/fakeserver test/lab test/workload github.com/go-sql-driver/mysql " +
 			"github.com/go-mysql-org/go-mysql",
@@ -270,7 +272,7 @@ var rules = []rule{
 	{
 		pkg: "cli/setup",
 		imports: "internal/textfile failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
-			"failover/model/gtid mysql/accounts mysql/dialect mysql/login mysql/probe mysql/session " +
+			"failover/model/gtid failover/model/policy mysql/accounts mysql/dialect mysql/login mysql/probe mysql/session " +
 			"sidecar/config gopkg.in/yaml.v3",
 	},
 	{
@@ -287,7 +289,7 @@ var rules = []rule{
 	// Not shipped. test/lab and test/explore test the product as a black box, by the types of its
 	// JSON.
 	{pkg: "examples/prometheus"},
-	{pkg: "test/kubernetes", tests: "api failover/model sidecar/config gopkg.in/yaml.v3"},
+	{pkg: "test/kubernetes", tests: "api failover/model failover/model/policy sidecar/config gopkg.in/yaml.v3"},
 	{pkg: "test/kubernetes/load", imports: "github.com/go-sql-driver/mysql"},
 	{pkg: "packaging/systemd"},
 	{pkg: "packaging/release", tests: "k8s.io/api k8s.io/apimachinery",
@@ -319,7 +321,7 @@ var rules = []rule{
 		pkg:     "test/fleet",
 		imports: model + "api httpapi/access doctor test/lab golang.org/x/sys",
 		tests: "api/diagnostics api/event failover/assess failover/replication/repair github.com/go-sql-driver/mysql " +
-			"github.com/go-zookeeper/zk gopkg.in/yaml.v3",
+			"github.com/go-zookeeper/zk gopkg.in/yaml.v3 failover/explain/condition github.com/go-mysql-org/go-mysql",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},

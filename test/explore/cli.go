@@ -21,7 +21,9 @@ import (
 type status struct {
 	State   string
 	Primary string
-	Writes  struct {
+	// Observed is true until the cluster has passed the checks for management.
+	Observed bool
+	Writes   struct {
 		Possible, Cause string
 		Actions         []advice.Action
 	}

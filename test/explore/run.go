@@ -152,7 +152,10 @@ func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, rn Runner,
 	}
 	err = lab.Eventually(bounded, "Remora to open the cluster", 200*time.Millisecond, func() (bool, string) {
 		s := r.sample(bounded)
-		return s.Writes.Possible == "yes" && len(s.Servers) >= len(r.servers), s.summary()
+		if strings.Contains(s.text, `"ManageRefused"`) { // many environments fail the checks on purpose
+			_, _ = r.ask(bounded, new(any), "cluster", "manage", "main", "--force") // the next sample shows the result
+		}
+		return !s.Observed && s.Writes.Possible == "yes" && len(s.Servers) >= len(r.servers), s.summary()
 	})
 	if err != nil {
 		return err

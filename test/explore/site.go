@@ -370,6 +370,16 @@ func (s *site) config(i int, nodes []string, publicKeys string) string {
 	if s.env.SemiSync {
 		policy[0] = "durability: semi_sync"
 	}
+	var exceptions []string
+	if s.env.FastDisks { // otherwise Remora would turn the syncing on
+		exceptions = append(exceptions, `{condition: durability, name: "*"}`)
+	}
+	if s.env.Applications {
+		exceptions = append(exceptions, `{condition: table_engine, name: "*.wiki_search"}`)
+	}
+	if len(exceptions) > 0 {
+		policy = append(policy, "exceptions: ["+strings.Join(exceptions, ", ")+"]")
+	}
 	if s.servers[0].db.Flavor() == lab.MariaDB {
 		policy = append(policy, "clone: {command: clone}")
 	}

@@ -47,6 +47,7 @@ func TestThePlaybooksUnderSystemd(t *testing.T) {
 	play("install.yml", true)
 	play("install.yml", false)
 	s.await("remora status", "Healthy")
+	s.await("remora status", "ready, without loss")
 	play("rolling-restart.yml", true)
 	play("rolling-restart.yml", false)
 	if len(restarted) != 3 || restarted[2] != "db0" {

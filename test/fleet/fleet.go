@@ -38,8 +38,11 @@ type Options struct {
 	Nodes    int  // sidecars, each with a proxy; 0 for 3
 	StandIn  bool // use the stand-in even if ProxySQL is installed
 	// Policy is YAML that is put under the cluster's `policy:`, such as
-	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself.
+	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself, others async.
 	Policy string
+	// UsesDefaults writes no durability, and leaves it to Remora's checks whether the cluster is
+	// managed. Start does not wait for that.
+	UsesDefaults bool
 	// Commands are further entries of `commands`.
 	Commands map[string]string
 	// Config is YAML that is added to each sidecar's configuration, such as webhooks.
@@ -163,11 +166,15 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 
 func (f *Fleet) awaitService(ctx context.Context, opts Options) error {
 	switch {
-	case opts.HasNoPrimary:
+	case opts.HasNoPrimary, opts.UsesDefaults:
 		return nil
 	case opts.Observe:
 		return f.observed(ctx)
-	case opts.HAProxy:
+	}
+	if err := f.Managed(ctx); err != nil {
+		return err
+	}
+	if opts.HAProxy {
 		if err := f.startHAProxys(ctx); err != nil {
 			return err
 		}
@@ -366,8 +373,12 @@ func (f *Fleet) config(i int, nodes, dataDir string, opts Options) string {
 		commands += fmt.Sprintf("  %s: %q\n", name, opts.Commands[name])
 	}
 	members := commands + "nodes:\n" + nodes
-	if opts.Topology.Server.SemiSync {
+	switch {
+	case opts.UsesDefaults, strings.Contains(policy, "durability:"):
+	case opts.Topology.Server.SemiSync:
 		policy += "\ndurability: semi_sync"
+	default:
+		policy += "\ndurability: async"
 	}
 	policy = strings.ReplaceAll(strings.TrimSpace(policy), "\n", "\n      ")
 	if policy == "" {

@@ -32,7 +32,7 @@ hooks:
   on_detection:
     - {command: 'echo {failureType} >>%s'}
   before_switchover:
-    - {command: 'test -e %s || { echo asked; echo not today; exit 7; }'}
+    - {command: 'test -e %s || { echo asked; echo "remora: not today"; exit 7; }'}
   after_switchover:
     - {command: '%s'}
     - {command: 'echo {orchestratorHost} >>%s; while test -d %s -a ! -e %s; do sleep 0.05; done', timeout: 1m}

@@ -159,6 +159,10 @@ func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	must(t, os.WriteFile(file, raw, 0o600))
 	m, _ := importFleet(t, ctx, f, file)
 	m.run(t, "cluster", "manage", "main").want(t, 0)
+	eventually(t, ctx, "semi-sync", func() (bool, string) {
+		out := m.run(t, "status").stdout
+		return strings.Contains(out, "ready, without loss"), out
+	})
 	first := m.primary(t, f, nil)
 	znode("", first.Addr)
 	m.run(t, "switchover", "main").want(t, 0)
@@ -174,13 +178,26 @@ func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 		znode("/hostname", second.Host)
 		must(t, zoo.Kill()) // a failover does not wait for it
 	}
+	eventually(t, ctx, "the readiness", func() (bool, string) {
+		out := m.run(t, "status").stdout
+		return strings.Contains(out, "ready, without loss"), out
+	})
+	awaitUptime(t, ctx, f)
+	load, err = f.Lab.Load(ctx, lab.LoadOptions{Addrs: []string{second.Addr}, Writers: 4, Pace: 5 * time.Millisecond})
+	must(t, err)
+	_, err = load.AwaitWrites(ctx, time.Now())
+	must(t, err)
 	must(t, second.Kill())
+	load.Stop()
 	third := m.primary(t, f, second)
 	eventually(t, ctx, "the end of the failover", func() (bool, string) { // the route changes first
 		out := m.run(t, "status", "-v").stdout
 		return !strings.Contains(out, "FailingOver"), out
 	})
-	m.run(t, "status", "-v").want(t, 7, "primary "+third.Addr, "the last failover was too recent")
+	m.run(t, "status", "-v").want(t, 7, "primary "+third.Addr)
+	if v, err := load.Verify(ctx, third.DB()); err != nil || len(v.Lost) > 0 || v.Acked == 0 {
+		t.Errorf("acknowledged writes were lost: %s, %v", v, err)
+	}
 	if conn != nil {
 		must(t, zoo.Start(ctx))
 		znode("", third.Addr)

@@ -210,11 +210,14 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	c.step("add a cluster", func() {
 		c.run("cluster add other --observe --seed "+unprepared.Primary().Addr, "rejects Remora's login")
 		c.run("cluster remove other --yes", "remove")
-		c.run("cluster add shop --account shop --writer-hostgroup 30 --reader-hostgroup 40 --seed "+other.Primary().Addr,
-			"add")
+		c.run("cluster add shop --account shop --durability async --writer-hostgroup 30 --reader-hostgroup 40 --seed "+
+			other.Primary().Addr, "add")
 		eventually(t, ctx, "shop has a primary", func() (bool, string) {
 			out := remoraOn(t, ctx, f, 1, "", "status", "shop")
-			return out.code == 0, out.stdout + out.stderr
+			if mentions(out.stdout, "keeps trying to manage it") { // the account has no replication user
+				remoraOn(t, ctx, f, 1, "", "cluster", "manage", "shop", "--force")
+			}
+			return out.code == 0 && !strings.Contains(out.stdout, "bserve"), out.stdout + out.stderr
 		})
 	})
 	c.step("remove a cluster", func() { c.run("cluster remove shop --yes", "remove") })
@@ -385,14 +388,16 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 
 	t.Log("a backup is restored after a switchover")
 	backup := filepath.Join(t.TempDir(), "backup.json")
+	on(0, "token create leaked --role read", 0)
 	on(0, "fleet backup "+backup, 0)
+	on(0, "token revoke leaked", 0)
 	must(t, f.Converged(ctx))
 	on(0, "switchover main --yes", 0)
 	primary, err := f.Primary(ctx)
 	must(t, err)
 	must(t, f.Sidecars[1].Stop(ctx))
 	on(1, "fleet restore "+backup+" --yes", 3, "still running")
-	for _, how := range []string{"restore " + backup, "recover"} {
+	for _, how := range []string{"restore --keep-token oncall " + backup, "recover"} {
 		before := ledState(t, ctx, f).Epoch
 		for _, s := range f.Sidecars {
 			_ = s.Stop(ctx) // it may be stopped already
@@ -413,6 +418,9 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 				before, c.Paused)
 		}
 		on(1, "token list", 0, "oncall")
+		if out := remoraOn(t, ctx, f, 1, "", "token", "list"); strings.Contains(out.stdout, "leaked") {
+			t.Errorf("after %s, a revoked token is valid:\n%s", how, out.stdout)
+		}
 		on(1, "resume --all", 0)
 	}
 

@@ -37,6 +37,7 @@ func (f *Fleet) second() string {
 	if f.Second == nil {
 		return ""
 	}
-	return fmt.Sprintf("  %s:\n    seeds: [%q]\n    hostgroups: {writer: %d, reader: %d}\n",
+	return fmt.Sprintf("  %s:\n    seeds: [%q]\n    hostgroups: {writer: %d, reader: %d}\n"+
+		"    policy: {durability: async}\n",
 		SecondCluster, f.Second.Primary().Addr, WriterHostgroup+1, ReaderHostgroup+1)
 }

@@ -318,7 +318,7 @@ func (s *site) withProcesses() {
 			return nil
 		case args[1] != "init":
 			args = append(args, "--config", config)
-		case strings.Contains(line, "export"):
+		case strings.Contains(line, "export"), args[len(args)-1] == "accounts":
 			args = append(args, "--dir", dir)
 		default:
 			args = append(args, "--dir", dir, "--data-dir", dir+"/data", "--lease-file", dir+"/lease")
@@ -356,12 +356,18 @@ func TestInitWithFlags(t *testing.T) {
 	} {
 		s.want(0, line+" --create-accounts "+flags, "", 1, says)
 	}
-	s.want(0, line, "", 0, "Create the accounts", "writer hostgroup 10, reader hostgroup 20, durability async")
-	s.want(0, "remora config check", "", 2) // nothing has created the accounts
-	accounts, err := os.ReadFile(filepath.Join(s.lab.Dir(), "root-node1", "accounts.sql"))
+	s.want(0, line, "", 0, "Create the accounts", "writer hostgroup 10, reader hostgroup 20, durability semi_sync")
+	s.want(0, "remora config check", "", 2)                                        // nothing has created the accounts
+	written, err := filepath.Glob(filepath.Join(s.lab.Dir(), "root-node1", "*.*")) // the passwords have files without a dot
 	must(t, err)
-	must(t, s.db.Primary().Exec(s.ctx, split(string(accounts))...))
-	if lab.DefaultFlavor() == lab.MariaDB && strings.Contains(string(accounts), "a-7") {
+	for _, name := range written {
+		if text, _ := os.ReadFile(name); strings.Contains(string(text), "a-7") {
+			t.Errorf("%s has a password", name)
+		}
+	}
+	accounts := s.want(0, "remora init accounts", "", 0, "CREATE USER")
+	must(t, s.db.Primary().Exec(s.ctx, split(accounts)...))
+	if lab.DefaultFlavor() == lab.MariaDB && strings.Contains(accounts, "a-7") {
 		t.Error("MariaDB would write the passwords to its binary log")
 	}
 	s.run(0, "systemctl", "")

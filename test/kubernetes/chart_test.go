@@ -15,6 +15,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -61,6 +62,7 @@ type object struct {
 	Data      map[string]string
 	Spec      struct {
 		Template struct{ Spec podSpec }
+		Ingress  []ingressRule
 	}
 }
 
@@ -166,6 +168,20 @@ func TestRemoraAcceptsTheFilesOfEachPod(t *testing.T) {
 	}
 }
 
+// The job of the chart applies the file of the first voter.
+func TestOnlyANewClusterGetsTheDefaultDurability(t *testing.T) {
+	cfg := loadConfig(t, render(t, "proxies.replicas=3").filesOf("StatefulSet/remora"), "remora-0.yaml")
+	running := cfg.Clusters["main"]
+	if running.Policy.Durability != policy.SemiSync {
+		t.Errorf("helm install gives %s", running.Policy.Durability)
+	}
+	running.Policy.Durability = policy.Async
+	fleet := map[string]policy.Cluster{"main": running}
+	if changes := policy.Compare(fleet, cfg.ClusterFile().For(fleet, nil)); len(changes) > 0 {
+		t.Errorf("helm upgrade changes %+v", changes)
+	}
+}
+
 func TestAProxyGetsNoSecretOfTheVoters(t *testing.T) {
 	all := render(t, "")
 	for path, content := range all.filesOf("Deployment/remora-proxy") {
@@ -190,10 +206,53 @@ func TestASecondRenderingCannotReplaceCredentials(t *testing.T) {
 	}
 }
 
+func TestByDefaultOnlyRaftsPortIsClosed(t *testing.T) {
+	for set, isAPIOpen := range map[string]bool{"": true, "networkPolicy.raft=null": true, "networkPolicy.enabled=true": false} {
+		rules := render(t, set)["NetworkPolicy/remora"].Spec.Ingress
+		admits := func(component string, port int) bool {
+			return slices.ContainsFunc(rules, func(r ingressRule) bool { return r.admits(component, port) })
+		}
+		if !admits("voter", 3031) || !admits("recover", 3031) || admits("proxy", 3031) || admits("", 3031) {
+			t.Errorf("%q: Raft's port: %+v", set, rules)
+		}
+		if admits("", 3030) != isAPIOpen || admits("", 9100) != isAPIOpen {
+			t.Errorf("%q: the other ports: %+v", set, rules)
+		}
+	}
+	if render(t, "networkPolicy.raft=false")["NetworkPolicy/remora"].Kind != "" {
+		t.Error("the policy cannot be turned off")
+	}
+}
+
+type ingressRule struct {
+	Ports []struct {
+		Port    int
+		EndPort int `yaml:"endPort"`
+	}
+	From []struct {
+		PodSelector struct {
+			MatchLabels map[string]string `yaml:"matchLabels"`
+		} `yaml:"podSelector"`
+	}
+}
+
+// admits reports whether a pod of the release may connect; without a component, any other pod.
+func (r ingressRule) admits(component string, port int) bool {
+	hasPort, hasPeer := false, len(r.From) == 0
+	for _, p := range r.Ports {
+		hasPort = hasPort || (p.Port <= port && port <= max(p.Port, p.EndPort))
+	}
+	for _, peer := range r.From {
+		wanted := peer.PodSelector.MatchLabels["app.kubernetes.io/component"]
+		hasPeer = hasPeer || (component != "" && (wanted == "" || wanted == component))
+	}
+	return hasPort && hasPeer
+}
+
 func TestOptionsAddTheirObjects(t *testing.T) {
 	defaults := render(t, "")
 	for set, names := range map[string]string{
-		"networkPolicy.enabled=true":                            "NetworkPolicy/remora NetworkPolicy/remora-proxy",
+		"networkPolicy.enabled=true":                            "NetworkPolicy/remora-proxy",
 		"serviceMonitor.enabled=true":                           "ServiceMonitor/remora PrometheusRule/remora",
 		"certManager.enabled=true,certManager.issuerRef.name=a": "Certificate/remora-voter-2 Certificate/remora-ca",
 	} {

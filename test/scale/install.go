@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -187,6 +188,9 @@ func (in *install) config(i int, encrypted bool, nodes, clusters string) string 
 		maxAge = "fresh"
 	}
 	policy := strings.ReplaceAll(strings.TrimSpace(in.opts.Policy), "\n", "\n  ")
+	if !strings.Contains(policy, "durability:") {
+		policy = "durability: async\n  " + policy
+	}
 	return fmt.Sprintf(`node: node%d
 data_dir: %q
 nodes:
@@ -228,8 +232,9 @@ func (in *install) awaitRoutes(ctx context.Context) error {
 		}
 		routed := 0
 		state := ""
+		in.manage(bounded, f.Clusters)
 		for _, c := range f.Clusters {
-			if c.Epoch > 0 && c.Findings.Count == 0 && c.Proxies.Current == len(in.proxies) {
+			if c.Epoch > 0 && !c.Observed && c.Findings.Count == 0 && c.Proxies.Current == len(in.proxies) {
 				routed++
 			} else {
 				state = c.Name + ": " + c.Summary
@@ -247,6 +252,22 @@ func (in *install) awaitRoutes(ctx context.Context) error {
 		return fmt.Errorf("%w\n%s", err, in.sidecars[0].LogTail(20))
 	}
 	return nil
+}
+
+// manage ends the observe mode without the doctor, because the simulated servers have no settings.
+func (in *install) manage(ctx context.Context, clusters []api.ClusterRow) {
+	var managing sync.WaitGroup
+	defer managing.Wait()
+	slots := make(chan struct{}, 64)
+	for _, c := range clusters {
+		if c.Observed && c.Epoch > 0 && ctx.Err() == nil {
+			slots <- struct{}{}
+			managing.Go(func() {
+				defer func() { <-slots }()
+				_, _ = in.clients[0].Manage(ctx, c.Name, api.ManageRequest{Force: true}) // the next overview shows the result
+			})
+		}
+	}
 }
 
 // status asks until a sidecar knows a leader; it says which sidecar, from 0, leads.

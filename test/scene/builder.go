@@ -26,6 +26,7 @@ func At(name string) topology.Addr { return topology.Addr(name + ":3306") }
 // Primary starts a case with a writable primary.
 func Primary(name string, opts ...Option) *Builder {
 	b := &Builder{Case: model.Input{Version: model.InputVersion, Policy: policy.Default()}}
+	b.Case.Policy.Durability = policy.Async // its servers do not use semi-sync
 	b.Case.Snapshot = topology.Snapshot{Cluster: "main", TakenAt: Noon, Observers: []string{"s1", "s2", "s3"}}
 	b.Case.Snapshot.Route = topology.Route{Cluster: "main", Epoch: RouteEpoch, Writer: At(name), Mode: topology.Open,
 		At: Noon.Add(-time.Hour)}

@@ -35,6 +35,7 @@ type chartValues struct {
 	Proxies          chartProxies      `yaml:"proxies"`
 	ProxySQL         chartProxySQL     `yaml:"proxysql"`
 	NetworkPolicy    struct {
+		Raft        bool     `yaml:"raft"`
 		Enabled     bool     `yaml:"enabled"`
 		APIFrom     []object `yaml:"apiFrom"`
 		MetricsFrom []object `yaml:"metricsFrom"`

@@ -74,6 +74,16 @@ func (c *checks) agreed(state *ledger.State) {
 	if before != "" && writer != before {
 		c.writerChanged(writer)
 	}
+	c.checkDoubts()
+}
+
+// checkDoubts verifies that no step of Remora, no crash and no late report looks like a person's.
+func (c *checks) checkDoubts() {
+	for _, r := range c.now.Records {
+		if s := c.w.server(r.Addr); len(r.Doubts) > 0 && s != nil && !s.isReloaded {
+			c.w.failLocked("doubt: nobody has changed %s, but its record has the doubt %s", r.Addr, r.Doubts[0].Kind)
+		}
+	}
 }
 
 func (c *checks) writerChanged(writer topology.Addr) {

@@ -134,6 +134,11 @@ func (m measurements) CompareTables(ctx context.Context, a, primary topology.Add
 	return found
 }
 
+// FindMissingTables finds none, for the same reason.
+func (measurements) FindMissingTables(context.Context, *model.TableQuestion) model.TableNames {
+	return model.TableNames{}
+}
+
 func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.ServerTest {
 	found := model.ServerTest{Server: a, At: time.Now()}
 	err := m.p.connect(ctx, m.p.node.w.serverNamed(string(a)))

@@ -394,7 +394,12 @@ func (a admin) Status(ctx context.Context, route topology.Route, _ proxysql.Host
 
 // Observe implements sidecar.Proxy.
 func (a admin) Observe(ctx context.Context, route topology.Route, hg proxysql.Hostgroups) (topology.Proxy, error) {
-	return a.Status(ctx, route, hg)
+	route.Epoch = 0 // nothing is compared with the route
+	p, err := a.Status(ctx, route, hg)
+	a.x.w.mu.Lock()
+	defer a.x.w.mu.Unlock()
+	p.Drift, p.WasManaged = nil, err == nil && (a.x.epoch > 0 || a.x.saved)
+	return p, err
 }
 
 // close closes the writer without a new epoch and removes the applied one; the caller holds the

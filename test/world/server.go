@@ -45,6 +45,8 @@ type server struct {
 	// foreign means that the server belongs to another application and reuses the address of a
 	// removed server.
 	foreign bool
+	// isReloaded means that a person has removed its source with SQL.
+	isReloaded bool
 
 	syncing
 	isOutdated bool // the other site has purged the logs that it needs

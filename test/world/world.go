@@ -241,7 +241,7 @@ func (w *World) config(name string) config.Config {
 	p.Detection.Interval, p.Detection.Timeout, p.Detection.MaxAge = d(500*time.Millisecond), d(500*time.Millisecond),
 		d(1500*time.Millisecond)
 	p.Detection.HeartbeatPeriod = d(w.timing.Beat)
-	p.AntiFlap = 0
+	p.AntiFlap, p.Durability = 0, policy.Async
 	p.Lag.Wait = d(20 * time.Second)
 	p.Repair.Stopped, p.Repair.Grace, p.Repair.ReadOnlyPrimary = policy.StoppedStart, d(time.Second), policy.ReadOnlyAlways
 	if w.options.SemiSync {

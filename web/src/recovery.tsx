@@ -237,7 +237,9 @@ const Hooks = ({ hooks }: { hooks: Hook[] }): JSX.Element => (
           <code>{hook.command}</code>
         </p>
         {hook.error && <p>{prose(hook.error)}</p>}
-        <pre tabIndex={0}>{hook.output || 'No output'}</pre>
+        <pre tabIndex={0}>
+          {hook.output || (hook.command ? 'No output' : 'The output is shown to the role operate.')}
+        </pre>
       </details>
     ))}
   </Section>

@@ -151,6 +151,55 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/clusters/{cluster}/confirm-data": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Confirm the data of a doubted server */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path: {
+                    cluster: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["ConfirmDataRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/clusters/{cluster}/downtime": {
         parameters: {
             query?: never;
@@ -3568,6 +3617,13 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description ConfirmDataRequest confirms that the data of a doubted server are correct. */
+        ConfirmDataRequest: {
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
         /** @description ControlRequest changes the state of an operation. */
         ControlRequest: {
             /** @description Action is pause, resume, cancel, or repeat: resume, and run the command again. */
@@ -3697,6 +3753,30 @@ export interface components {
             paused?: string[];
             findings: components["schemas"]["DoctorFinding"][] | null;
         };
+        /** @description Doubt is a sign that the tables of a server do not contain all that its GTIDs claim. */
+        Doubt: {
+            /** @description Kind describes what Remora has seen. */
+            kind: string;
+            /**
+             * Format: date-time
+             * @description Since is when Remora first saw it.
+             */
+            since: string;
+            /** @description Other is the server that has Tables, or the one from which the doubt is inherited. */
+            other?: string;
+            /** @description Errno is the error at which the applier stopped. */
+            errno?: number;
+            /** @description After are the transactions that the server had executed before it may have skipped one. */
+            after?: string;
+            /** @description IsDetached is true until a server whose source was removed has one again. */
+            is_detached?: boolean;
+            /** @description Tables are the missing tables, as "DATABASE.TABLE". */
+            tables?: string[];
+            /** @description HasMore is true if further tables may be missing. */
+            has_more?: boolean;
+        };
+        /** @description Doubts are the doubts about one server, at most one for each kind and other server. */
+        Doubts: components["schemas"]["Doubt"][];
         /** @description Downtime is a period in which a server causes no automatic failover. */
         Downtime: {
             /** @description Server is the address of the server, as host:port. */
@@ -3947,6 +4027,20 @@ export interface components {
             /** @description Reason is the reason why that is not known, as a part of a sentence. */
             reason?: string;
         };
+        /** @description Halt is the position of a stopped applier. */
+        Halt: {
+            /**
+             * Format: date-time
+             * @description Since is the time of the first reading.
+             */
+            since?: string;
+            /** @description Uptime is that of the later reading; 0 until there is one. */
+            uptime?: string;
+            /** @description Executed are the transactions of the server at that reading. */
+            executed?: string;
+            /** @description Offset is how far it had applied the binary log of its source. */
+            offset?: number;
+        };
         /** @description Heartbeats is what the leader has measured with the heartbeat table. */
         Heartbeats: {
             /** @description Primary is the server on which the heartbeats are written. */
@@ -3991,7 +4085,7 @@ export interface components {
             hook: string;
             /** @description Number is the position among the hooks of this point, counted from 1. */
             number: number;
-            /** @description Command identifies the command of the hook. */
+            /** @description Command names the command in the configuration file, such as "commands.page". */
             command: string;
             /**
              * Format: date-time
@@ -4004,7 +4098,10 @@ export interface components {
             node: string;
             /** @description Exit is the exit code; -1 if it did not start or was killed. */
             exit: number;
-            /** @description Output contains stdout and stderr. The middle of a long text is omitted. */
+            /**
+             * @description Output contains stdout and stderr. The middle of a long text is omitted. Only the routes for
+             *     recoveries have it, and only for the role operate.
+             */
             output?: string;
             /** @description Error is empty if the hook succeeded. */
             error?: string;
@@ -4054,6 +4151,8 @@ export interface components {
             ever_listed?: string[];
             /** @description Consumers have registered as replicas, but never answered as servers. They are not in Snapshot. */
             consumers?: string[];
+            /** @description LacksDoubts is true until the data format of the fleet can store doubts. */
+            lacks_doubts?: boolean;
             /** @description Last is the last ended recovery that had started. */
             last?: components["schemas"]["Recovery"];
             /** @description Stopped is a failover after Last that a hook stopped before it started. */
@@ -4085,6 +4184,8 @@ export interface components {
             server_tests?: components["schemas"]["ServerTest"][];
             /** @description See the description of Heartbeats. */
             heartbeats?: components["schemas"]["Heartbeats"];
+            /** @description TableNames is the last comparison of the names of tables. */
+            table_names?: components["schemas"]["TableNames"];
             /** @description Upstream describes the servers outside of the cluster that it follows, or may follow. */
             upstream?: components["schemas"]["Upstream"];
             /** @description FailedQueries are the queries of the policy that have failed. */
@@ -4334,6 +4435,8 @@ export interface components {
             within?: string;
             /** @description IsUnacknowledged is true if no client knows these transactions to be committed. */
             is_unacknowledged?: boolean;
+            /** @description IsDoubt is true if the tables of the new primary may lack what its history has. */
+            is_doubt?: boolean;
         };
         /** @description ManageChange is one change in a proxy or on a server. */
         ManageChange: {
@@ -4791,6 +4894,8 @@ export interface components {
             readers: components["schemas"]["PolicyReaders"];
             /** @description This setting is described in docs/reference/configuration.md. */
             hooks: components["schemas"]["PolicyHooks"];
+            /** @description OptionalTables are the tables of the primary that a replica may lack. */
+            optional_tables?: components["schemas"]["PolicyTablePatterns"];
             /** @description MaxFailoverTime is the expected time without writes above which Remora reports a finding. */
             max_failover_time: string;
             /** @description PreflightInterval is the time between two preflights of a failover. */
@@ -5061,6 +5166,8 @@ export interface components {
             /** @description GracePeriod is how long open transactions may continue. Then Remora ends their sessions. */
             grace_period: string;
         };
+        /** @description TablePatterns are shell patterns for the names of tables, which have the form DATABASE.TABLE. */
+        PolicyTablePatterns: string[];
         /** @description Upstream describes servers outside of the cluster from which its primary replicates, now or after a site switch. */
         PolicyUpstream: {
             /** @description Addresses are all servers that can be the source. Discovery stops there. */
@@ -5826,12 +5933,18 @@ export interface components {
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword is true if the server may still use an earlier replication password. */
             has_old_password?: boolean;
+            /** @description TLS is how the server encrypted its replication when it was last a replica. */
+            tls?: components["schemas"]["TopologyChannelTLS"];
             /** @description EventsDue is set from a change of the primary until the scheduled events fit the server's role. */
             events_due?: components["schemas"]["EventsDue"];
             /** @description Cloning is a clone to the server that has not ended. */
             cloning?: components["schemas"]["Cloning"];
             /** @description Taints are the reasons why its rows may differ from what its GTID set claims. */
             taints?: components["schemas"]["Taint"][];
+            /** @description Doubts are the weaker signs of that, which do not keep the server from any work. */
+            doubts?: components["schemas"]["Doubts"];
+            /** @description Watch lets Remora recognize what a person changes on a replica. */
+            watch?: components["schemas"]["Watch"];
             /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
             errant?: string;
             /** @description WasUnsynced is true if the server failed as a primary that did not sync its commits to disk. */
@@ -5905,6 +6018,21 @@ export interface components {
             promotion_until?: string;
             /** @description Hold is "stop" or "detach" if an operator has done that with Remora. */
             hold?: string;
+        };
+        /** @description ServerTables is what a comparison of table names has found on one server. */
+        ServerTables: {
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
+            /** @description IsCompared is true if the server was listed with the transactions of the primary. */
+            is_compared?: boolean;
+            /** @description Missing are tables of the primary that it lacks, as "DATABASE.TABLE". */
+            missing?: string[];
+            /** @description HasMore is true if further tables may be missing. */
+            has_more?: boolean;
+            /** @description Found are the sought tables that it has. */
+            found?: string[];
+            /** @description Error is the reason why tables could not be listed. */
+            error?: string;
         };
         /** @description ServerTest is the result of the leader's tests with new sessions of what a recovery needs. */
         ServerTest: {
@@ -6297,6 +6425,15 @@ export interface components {
             /** @description AckWait is true if the server was a semi-sync source. */
             ack_wait?: boolean;
         };
+        /** @description TableNames is the answer to a TableQuestion. */
+        TableNames: {
+            /** @description Primary is the server with which the others were compared. */
+            primary: string;
+            /** @description Cost is how long the primary needed to list its tables. */
+            cost?: string;
+            /** @description Servers has an entry for the primary, and for each replica of the question. */
+            servers?: components["schemas"]["ServerTables"][];
+        };
         /** @description Taint records that a server may lack rows of a primary, which its GTIDs do not show. */
         Taint: {
             /** @description Server is the address of the server, as host:port. */
@@ -6457,6 +6594,31 @@ export interface components {
             missing?: boolean;
             /** @description Expected is the correct value. */
             expected: string;
+        };
+        /** @description ChannelTLS defines how a replication channel encrypts its connection. */
+        TopologyChannelTLS: {
+            /** @description On is true if the channel uses TLS. */
+            on?: boolean;
+            /** @description Verify is true if the replica verifies the certificate of its source. */
+            verify?: boolean;
+            /** @description VerifiesByPassword is true if it needs no authority for that, as MariaDB since 11.4. */
+            verifies_by_password?: boolean;
+            /** @description CA is the file of the authorities. */
+            ca?: string;
+            /** @description CAPath is the directory of the authorities. */
+            ca_path?: string;
+            /** @description Cert is the file of the replica's certificate. */
+            cert?: string;
+            /** @description Key is the file of its key. */
+            key?: string;
+            /** @description CRL is the file of the revoked certificates. */
+            crl?: string;
+            /** @description CRLPath is the directory of the revoked certificates. */
+            crl_path?: string;
+            /** @description Cipher lists the permitted ciphers. */
+            cipher?: string;
+            /** @description Versions lists the permitted versions of TLS (MySQL). */
+            versions?: string;
         };
         /** @description Connection identifies a connection of a proxy in the process list of a server. */
         TopologyConnection: {
@@ -7038,6 +7200,8 @@ export interface components {
             sql_errno?: number;
             /** @description HasUntil is true if replication was started with an UNTIL condition. */
             has_until?: boolean;
+            /** @description WillSkip is true if somebody has told the applier to skip the next events (Skip_Counter). */
+            will_skip?: boolean;
             /**
              * @description NeverConnected is true if the replica has not connected since its source was changed. So
              *     replication was not started after the change.
@@ -7068,6 +7232,8 @@ export interface components {
             gtid: boolean;
             /** @description Filters describes the replication filters of the channel. */
             filters?: string;
+            /** @description TLS defines how the channel encrypts its connection. */
+            tls?: components["schemas"]["TopologyChannelTLS"];
             /**
              * @description ReadTo and AppliedTo are the positions in the binary log of the source up to which the replica
              *     has received and applied it. Only set without GTID positioning.
@@ -7445,6 +7611,17 @@ export interface components {
         };
         /** @description Waived are the codes of the rules that a command has listed and a person has confirmed. */
         Waived: string[];
+        /** @description Watch describes a replica that Remora is not changing. */
+        Watch: {
+            /** @description BootID identifies the process that had a source. */
+            boot_id: string;
+            /** @description Uptime is that of the first such reading. Only a reading with a higher one is certainly later. */
+            uptime: string;
+            /** @description Source is the source to which it had connected. It is empty if Remora may reset the channel. */
+            source?: string;
+            /** @description Halt is set while the applier is stopped. */
+            halt?: components["schemas"]["Halt"];
+        };
         /** @description WritableReply is the result of a WritableRequest. */
         WritableReply: {
             /** @description See the description of Step. */
@@ -7522,6 +7699,7 @@ export type ClusterStatus = components['schemas']['ClusterStatus'];
 export type Config = components['schemas']['Config'];
 export type ConfigReply = components['schemas']['ConfigReply'];
 export type ConfigRequest = components['schemas']['ConfigRequest'];
+export type ConfirmDataRequest = components['schemas']['ConfirmDataRequest'];
 export type ControlRequest = components['schemas']['ControlRequest'];
 export type Decision = components['schemas']['Decision'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
@@ -7530,6 +7708,8 @@ export type DoctorFinding = components['schemas']['DoctorFinding'];
 export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
 export type DoctorReport = components['schemas']['DoctorReport'];
+export type Doubt = components['schemas']['Doubt'];
+export type Doubts = components['schemas']['Doubts'];
 export type Downtime = components['schemas']['Downtime'];
 export type DowntimeRequest = components['schemas']['DowntimeRequest'];
 export type DrainRequest = components['schemas']['DrainRequest'];
@@ -7550,6 +7730,7 @@ export type FixResult = components['schemas']['FixResult'];
 export type Fleet = components['schemas']['Fleet'];
 export type FleetChange = components['schemas']['FleetChange'];
 export type Guarantee = components['schemas']['Guarantee'];
+export type Halt = components['schemas']['Halt'];
 export type Heartbeats = components['schemas']['Heartbeats'];
 export type HookResult = components['schemas']['HookResult'];
 export type HookTestRequest = components['schemas']['HookTestRequest'];
@@ -7606,6 +7787,7 @@ export type PolicySemiSyncPolicy = components['schemas']['PolicySemiSyncPolicy']
 export type PolicyServerRule = components['schemas']['PolicyServerRule'];
 export type PolicySiteLink = components['schemas']['PolicySiteLink'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
+export type PolicyTablePatterns = components['schemas']['PolicyTablePatterns'];
 export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type Preflight = components['schemas']['Preflight'];
 export type Preparation = components['schemas']['Preparation'];
@@ -7640,6 +7822,7 @@ export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
 export type ServerStatus = components['schemas']['ServerStatus'];
+export type ServerTables = components['schemas']['ServerTables'];
 export type ServerTest = components['schemas']['ServerTest'];
 export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
@@ -7658,6 +7841,7 @@ export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
+export type TableNames = components['schemas']['TableNames'];
 export type Taint = components['schemas']['Taint'];
 export type Takeover = components['schemas']['Takeover'];
 export type Task = components['schemas']['Task'];
@@ -7667,6 +7851,7 @@ export type TokenRequest = components['schemas']['TokenRequest'];
 export type TokenStatus = components['schemas']['TokenStatus'];
 export type TopologyApplier = components['schemas']['TopologyApplier'];
 export type TopologyChange = components['schemas']['TopologyChange'];
+export type TopologyChannelTLS = components['schemas']['TopologyChannelTLS'];
 export type TopologyConnection = components['schemas']['TopologyConnection'];
 export type TopologyCoordinates = components['schemas']['TopologyCoordinates'];
 export type TopologyDocument = components['schemas']['TopologyDocument'];
@@ -7704,6 +7889,7 @@ export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Upstream = components['schemas']['Upstream'];
 export type UpstreamReading = components['schemas']['UpstreamReading'];
 export type Waived = components['schemas']['Waived'];
+export type Watch = components['schemas']['Watch'];
 export type WritableReply = components['schemas']['WritableReply'];
 export type WritableRequest = components['schemas']['WritableRequest'];
 export type Writes = components['schemas']['Writes'];

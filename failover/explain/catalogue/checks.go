@@ -68,7 +68,7 @@ var checks = []Subject{
 		Meaning: "sync_binlog or innodb_flush_log_at_trx_commit is not 1, although the cluster uses semi-sync.",
 		Why: "Unless sync_binlog and innodb_flush_log_at_trx_commit are both 1, a server can lose committed " +
 			"transactions in a crash, even with semi-sync.",
-		Remedy: "Set both to 1.",
+		Remedy: "Set both to 1. Remora does that after each start of a server, but leaves a value that you set later.",
 	},
 	{
 		Check:   "event_scheduler",
@@ -84,6 +84,32 @@ var checks = []Subject{
 		Why: "Remora tests tables for locks. If an application replaces such a table with a view, a function of " +
 			"that application could run with Remora's privileges.",
 		Remedy: "Revoke EXECUTE from the account and its roles. See docs/reference/privileges.md for what it needs.",
+	},
+	{
+		Check:   "foreign_acknowledger",
+		Meaning: "A program that is not a member of the cluster acknowledges semi-sync commits.",
+		Why:     "That program can be the only one that has received a commit, and Remora cannot take it from there.",
+		Remedy:  "Let the program read the binary log without semi-sync.",
+	},
+	{
+		Check:   "privileged_account",
+		Meaning: "A user of ProxySQL has an account that can write in spite of read_only.",
+		Why: "A replica accepts the writes of this account, for example while a restarted ProxySQL still uses an " +
+			"old primary. The primary never gets these rows.",
+		Remedy: "On MariaDB, revoke READ_ONLY ADMIN, and before 10.11 also SUPER. On MySQL, set super_read_only.",
+	},
+	{
+		Check:   "proxy_retry_rule",
+		Meaning: "A query rule with `retries` can reach the writer hostgroup.",
+		Why:     "If a connection breaks during a write, ProxySQL sends the write again, and the client sees no error.",
+		Remedy:  "Remove `retries` from the rule, or limit the rule to the reader hostgroup.",
+	},
+	{
+		Check:   "table_engine",
+		Meaning: "A table does not use InnoDB, although the cluster uses semi-sync.",
+		Why: "A crash can damage or empty such a table on one server. GTIDs do not show that, so Remora could " +
+			"promote that server.",
+		Remedy: "Convert the table to InnoDB, or name it in `exceptions` of the policy.",
 	},
 	{
 		Check:   "host_blocking",
@@ -260,13 +286,12 @@ var checks = []Subject{
 		Remedy:  "Remove the setting from the option file, or set `repair.stopped: start` in the policy.",
 	},
 	{
-		Check: "semi_sync_at_start",
-		Meaning: "A server acknowledges semi-sync commits as soon as it starts. The doctor cannot see that on a " +
-			"server where Remora has set the variable since.",
+		Check:   "semi_sync_at_start",
+		Meaning: "A server acknowledges semi-sync commits as soon as it starts.",
 		Why: "A replica that was stopped or down before a failover may start during it. If it then acknowledges " +
 			"writes of the old primary through a proxy that is not fenced yet, these writes are lost.",
 		Remedy: "Remove rpl_semi_sync_replica_enabled (rpl_semi_sync_slave_enabled) from the option file, and from " +
-			"the persisted variables. Remora enables it after each start.",
+			"the persisted variables. Then restart the server. Remora enables it after each start.",
 	},
 	{
 		Check:   "sequence",

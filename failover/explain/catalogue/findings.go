@@ -216,7 +216,7 @@ var findings = []Subject{
 		Finding: "RenderFailed",
 		Meaning: "A sidecar could not update a generated file, such as the HAProxy configuration. The previous " +
 			"version of the file remains in use.",
-		Remedy: "Fix the template, or its `check` or `reload` command. `remora status --verbose` shows the " +
+		Remedy: "Fix the template, or its `check` or `reload` command. The finding names the file with the " +
 			"command's output.",
 	},
 	{

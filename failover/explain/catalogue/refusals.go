@@ -67,6 +67,13 @@ var refusals = []Subject{
 		Effect: "transactions that SERVER has not received are lost, and servers that have them cannot follow it",
 	},
 	{
+		Rule: "foreign_servers", RefusalTitle: "The hostgroups serve other servers",
+		Meaning: "A proxy uses the hostgroups of this cluster for servers that do not belong to it. If Remora managed " +
+			"the cluster, their clients would reach the wrong database.",
+		Remedy: "Give the cluster other hostgroups, or delete these rows from mysql_servers. With --force, " +
+			"`remora cluster manage` takes other readers offline, but never another writer.",
+	},
+	{
 		Rule: "doctor", IsWaivable: true,
 		RefusalTitle: "The doctor reports an error",
 		Meaning:      "Remora does not take over a cluster whose failover may fail or lose transactions.",

@@ -23,11 +23,12 @@ var shared = []Subject{
 		Effect: "these replicas may stop replicating, and then serve no reads",
 	},
 	{
-		Finding: "BinlogFiltered", Rule: "binlog_filters", IsWaivable: true,
+		Finding: "BinlogFiltered", Check: "binlog_filters", Rule: "binlog_filters", IsWaivable: true,
 		RefusalTitle: "SUBJECT has binary log filters",
-		Meaning: "A replica excludes databases from its binary log with binlog_do_db or binlog_ignore_db. Remora " +
-			"does not promote it, because its replicas would not receive changes to those databases.",
-		Remedy: "Remove binlog_do_db and binlog_ignore_db from the replica's option file, and restart the replica.",
+		Meaning:      "A server excludes databases from its binary log with binlog_do_db or binlog_ignore_db.",
+		Why: "Its replicas receive no changes of those databases. So Remora does not promote such a replica, and a " +
+			"failover from such a primary loses these changes.",
+		Remedy: "Remove binlog_do_db and binlog_ignore_db from the server's option file, and restart the server.",
 		Effect: "the other servers receive no more changes of the filtered databases",
 	},
 	{
@@ -166,6 +167,13 @@ var shared = []Subject{
 		Effect: "the pause continues, so Remora repairs nothing after the failover",
 	},
 	{
+		Finding: "ManageRefused",
+		Meaning: "The cluster has `mode: manage`, but does not pass the checks of `remora cluster manage`. Remora " +
+			"only observes it, so there is no failover. Remora repeats the checks at least twice a minute.",
+		Remedy: "Correct what the message names. `remora cluster manage CLUSTER --dry-run` lists all reasons. To keep " +
+			"the cluster in observe mode, run `remora cluster release CLUSTER`.",
+	},
+	{
 		Finding: "Observed", Rule: "observed",
 		RefusalTitle: "The cluster is in observe mode",
 		Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would " +
@@ -217,6 +225,17 @@ var shared = []Subject{
 			"docs/on-call/replication.md#missing-rows.",
 		Command: "remora server rejoin CLUSTER SERVER --clone",
 		Effect:  "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
+	},
+	{
+		Finding: "DataInDoubt", Check: "doubted", Rule: "doubted", IsWaivable: true,
+		RefusalTitle: "The data on SUBJECT may differ from those of the primary",
+		Meaning: "The server lacks tables, has continued after a data error, or somebody has removed its source or changed " +
+			"its position. So it may lack rows although its GTID set is complete. A failover promotes it last, and a " +
+			"switchover to it is refused.",
+		Why: "After its promotion, clients would not find rows that they have written.",
+		Remedy: "Clone the server, or compare its rows and run `remora server confirm-data CLUSTER SERVER`. Copy missing " +
+			"tables, or add them to optional_tables in the policy. See docs/on-call/replication.md#a-doubted-server.",
+		Effect: "clients do not find the rows or tables that SERVER lacks",
 	},
 	{
 		Finding: "SourceHasPurged", Rule: "purged",

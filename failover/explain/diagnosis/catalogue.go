@@ -88,7 +88,7 @@ func Catalogue() []Problem { return slices.Clone(allProblems) }
 var allProblems = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
 	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
-	strangerProblems, pauseProblems)
+	strangerProblems, pauseProblems, doubtProblems)
 
 // Explain finds a problem of the catalogue by its code.
 func Explain(code model.Code) (Problem, bool) {

@@ -4,6 +4,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // RecordOf returns the sentence of a refusal for the history.
@@ -22,9 +23,29 @@ var pauseProblems = []Problem{{
 		return hits(r != nil && !c.Observed, func() hit { return hitAt("", r.Message) })
 	},
 }, {
+	Code: "ManageRefused", Priority: broken, Title: "Remora does not manage this cluster yet",
+	propose: func(c *assess.Cluster, _ hit) []advice.Action { return []advice.Action{readChecks(c)} },
+	match: func(c *assess.Cluster) []hit {
+		why := whyNotManaged(c)
+		return hits(why != "", func() hit { return hitAt("", why, xslices.Map(c.FailedChecks[1:], model.Refusal.String)...) })
+	},
+}, {
 	Code: "Observed", Priority: Advice, Title: "This cluster is in observe mode",
 	Actions: []advice.Kind{advice.Manage},
 	match: func(c *assess.Cluster) []hit {
 		return hits(c.Observed, func() hit { return hitAt("", c.RefuseObserved().Message) })
 	},
 }}
+
+// whyNotManaged names the first check that a new cluster has failed; empty if there is none.
+func whyNotManaged(c *assess.Cluster) string {
+	if !c.AwaitsChecks || len(c.FailedChecks) == 0 {
+		return ""
+	}
+	return "Remora only observes this cluster, and keeps trying to manage it: " + c.FailedChecks[0].String()
+}
+
+func readChecks(c *assess.Cluster) advice.Action {
+	return read("docs/operate/configure.md#how-a-cluster-becomes-managed").
+		Using("remora cluster manage " + c.Snapshot.Cluster + " --dry-run").Saying("list all checks that fail")
+}

@@ -210,7 +210,8 @@ var routingProblems = []Problem{
 	{
 		Code: model.CodeProxyDrift, Priority: weak, Repaired: true, Title: "Another tool changed ProxySQL on SUBJECT",
 		match: proxies(func(c *assess.Cluster, p topology.Proxy) *reason.Reason {
-			if len(p.Drift) == 0 || c.Observed {
+			isFromObserveMode := p.Epoch == 0 && p.LedgerEpoch < c.Snapshot.Route.Epoch // it lists planned changes
+			if len(p.Drift) == 0 || c.Observed || isFromObserveMode {
 				return nil
 			}
 			return reason.Newf("another tool changed the configuration of the proxy on %s, and Remora reverted these changes: "+

@@ -418,6 +418,10 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 			read(emergencyPage+"#no-sidecar-is-running").Using("remora node list").
 				Saying("check whether the nodes are stopped or drained"))
 	}
+	missesPrimary := func(p topology.Proxy) bool { return p.Writer != c.PrimaryAddr }
+	if why := whyNotManaged(c); why != "" && slices.ContainsFunc(inService, missesPrimary) {
+		return unknown("Clients of these proxies, if there are any yet", why+".", readChecks(c))
+	}
 	if c.Observed && areAllUnused(inService) {
 		return unknown("Clients of these proxies, if there are any yet", "The proxies have no writer, because Remora only "+
 			"observes this cluster. It cannot see clients that connect in another way.", advice.Manage.Now())

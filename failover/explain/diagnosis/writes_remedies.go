@@ -210,6 +210,8 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	case lacks != nil: // so the failover is no remedy that can simply be run
 		return []advice.Action{read(missingRowsPage, to.Addr).
 			Saying("check why %s. Force a failover to it only if no application needs that data. %s", lacks, cost)}
+	case to.Doubt != nil:
+		cost = phrase.Sentence(to.Doubt.String()) + " " + cost
 	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
@@ -351,6 +353,8 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 			Saying("check proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
 	case isReportOutdated(c, p):
 		return because("The sidecar on NODE has not reported the current writer.")
+	case c.Observed && failure == "":
+		return because("ProxySQL on NODE is not routing writes to this cluster, which Remora only observes.", advice.Manage.Now())
 	}
 	return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")
 }

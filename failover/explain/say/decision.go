@@ -59,7 +59,6 @@ var (
 		"{receive_rate:%.0f}")
 
 	RecoveryInProgress          = New("a {kind} is in progress")
-	CanRepeatWrites             = New("ready, but can repeat writes: in the proxy on {node}, {repeats_writes}")
 	WouldEndSessions            = New("a failover would end sessions on {target}: {write}")
 	AcknowledgesWithHeldApplier = New("{server} acknowledges commits, but its SQL thread was stopped manually; if only this " +
 		"replica has received the last commit, a failover needs an operator")

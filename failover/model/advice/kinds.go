@@ -14,6 +14,8 @@ const (
 	SetWritable     Kind = "set_writable"
 	ForceWritable   Kind = "force_writable"
 	StartReplica    Kind = "start_replica"
+	AttachReplica   Kind = "attach_replica"
+	ConfirmData     Kind = "confirm_data"
 	Rejoin          Kind = "rejoin"
 	Discard         Kind = "discard"
 	Clone           Kind = "clone"
@@ -121,6 +123,11 @@ var kinds = []Info{
 		Command: "remora cluster set-writable CLUSTER --allow-data-loss"},
 	{Kind: StartReplica, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose.",
 		Command: "remora replica start SERVER"},
+	{Kind: AttachReplica, IsForMany: true, Text: "When nobody works on SERVER any more, let it replicate again.",
+		Command: "remora replica attach SERVER"},
+	{Kind: ConfirmData, Cost: CanLoseData, Page: "docs/on-call/replication.md#a-doubted-server",
+		Text:    "Compare the rows of SERVER with those of another server. If nothing is missing, confirm that.",
+		Command: "remora server confirm-data CLUSTER SERVER"},
 	{Kind: Rejoin, Text: "Make SERVER a replica again. It keeps its data.", Command: "remora server rejoin CLUSTER SERVER"},
 	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
 		Text:    "Revert the extra transactions on SERVER. Remora saves them first.",

@@ -34,7 +34,7 @@ type Mode string
 
 // The modes.
 const (
-	Manage  Mode = "manage"
+	Manage  Mode = "manage"  // manage it as soon as it passes the checks of `remora cluster manage`
 	Observe Mode = "observe" // monitor it and change nothing, until `remora cluster manage`
 )
 

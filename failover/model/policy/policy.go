@@ -33,10 +33,14 @@ type Policy struct {
 	Switchover Switchover     `yaml:"switchover" json:"switchover"`
 	Readers    Readers        `yaml:"readers" json:"readers"`
 	Hooks      Hooks          `yaml:"hooks" json:"hooks"`
+	// OptionalTables are the tables of the primary that a replica may lack.
+	OptionalTables TablePatterns `yaml:"optional_tables,omitempty" json:"optional_tables,omitzero" feature:"optional_tables"`
 	// MaxFailoverTime is the expected time without writes above which Remora reports a finding.
 	MaxFailoverTime Duration `yaml:"max_failover_time" json:"max_failover_time"`
 	// PreflightInterval is the time between two preflights of a failover.
 	PreflightInterval Duration `yaml:"preflight_interval" json:"preflight_interval"`
+	// Exceptions are the risks that a person has accepted.
+	Exceptions []Exception `yaml:"exceptions,omitempty" json:"exceptions,omitzero" feature:"exceptions"`
 }
 
 // Duration has the text format of [topology.Duration], such as "250ms".
@@ -269,7 +273,7 @@ func Default() Policy {
 		Failover: Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
 			CrossRegion: Forbid},
 		Lag:        Lag{Max: d(10 * time.Second), IfAllLagging: WhenAllWait, Wait: d(time.Minute)},
-		Durability: Async, WaitCount: 1,
+		Durability: SemiSync, WaitCount: 1,
 		SemiSync: SemiSyncPolicy{Manage: true, Timeout: Infinite, Blocked: BlockedWait, DegradeAfter: d(10 * time.Second)},
 		GTID:     GTIDStrict, Errant: ErrantRefuse, Rejoin: RejoinAuto,
 		Clone: ClonePolicy{Timeout: d(2 * time.Hour)}, Repair: Repair{

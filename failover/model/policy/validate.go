@@ -67,6 +67,8 @@ func (p *Policy) Validate() error {
 	for i, s := range p.Servers {
 		s.validate(fmt.Sprintf("servers[%d].", i), bad)
 	}
+	p.validateExceptions(bad)
+	p.OptionalTables.validate("optional_tables", bad)
 	p.Hooks.validate(bad)
 	return errors.Join(errs...)
 }

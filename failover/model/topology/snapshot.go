@@ -179,6 +179,9 @@ type Proxy struct {
 	RemoveAfter Duration `json:"remove_after,omitempty"`
 	// IsEmpty is true if the hostgroups of an observed cluster have no servers.
 	IsEmpty bool `json:"is_empty,omitempty"`
+	// WasManaged is true if the proxy of an observed cluster shows that Remora has routed the cluster,
+	// and has not released it.
+	WasManaged bool `json:"was_managed,omitempty"`
 	// Absent is true if the node was a voter before the fleet was recovered, and has not joined
 	// since.
 	Absent bool `json:"absent,omitempty"`
@@ -215,6 +218,11 @@ type Proxy struct {
 	Unused []Addr `json:"unused,omitempty"`
 	// Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted.
 	Users []string `json:"users,omitempty"`
+	// RuleUsers are the further users whose statements a query rule can send to the cluster, sorted.
+	RuleUsers []string `json:"rule_users,omitempty"`
+	// OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
+	// those of the cluster.
+	OtherHostgroups []int `json:"other_hostgroups,omitempty"`
 	// KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
 	// disconnects.
 	KillsOnDisconnect bool `json:"kills_on_disconnect,omitempty"`

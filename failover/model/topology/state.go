@@ -211,6 +211,8 @@ type Source struct {
 
 	// HasUntil is true if replication was started with an UNTIL condition.
 	HasUntil bool `json:"has_until,omitempty"`
+	// WillSkip is true if somebody has told the applier to skip the next events (Skip_Counter).
+	WillSkip bool `json:"will_skip,omitzero" since:"2"`
 	// NeverConnected is true if the replica has not connected since its source was changed. So
 	// replication was not started after the change.
 	NeverConnected bool `json:"never_connected,omitempty"`
@@ -237,6 +239,8 @@ type Source struct {
 	GTID bool `json:"gtid"`
 	// Filters describes the replication filters of the channel.
 	Filters string `json:"filters,omitempty"`
+	// TLS defines how the channel encrypts its connection.
+	TLS ChannelTLS `json:"tls,omitzero" since:"2"`
 
 	// ReadTo and AppliedTo are the positions in the binary log of the source up to which the replica
 	// has received and applied it. Only set without GTID positioning.

@@ -62,6 +62,12 @@ func dryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 		_, no = repair.PlanWritable(c, a.Kind == advice.ForceWritable)
 	case advice.StartReplica:
 		_, no = moves.Remaining(c, model.Move{Server: a.Server(), Action: model.MoveStart})
+	case advice.AttachReplica:
+		_, no = moves.Remaining(c, model.Move{Server: a.Server(), Action: model.MoveAttach})
+	case advice.ConfirmData:
+		if why := c.WhyDoubtRemains(a.Server()); why != nil {
+			no = &model.Refusal{Rule: model.RuleDoubted, Subject: a.Server(), Message: why.String()}
+		}
 	case advice.Rejoin, advice.Discard, advice.Clone, advice.ForceClone:
 		r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
 			Clone: a.Kind == advice.Clone || a.Kind == advice.ForceClone, AllowDataLoss: a.Kind == advice.ForceClone}

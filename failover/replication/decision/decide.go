@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/explain/say"
@@ -111,7 +112,20 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 	if ch.Best == nil {
 		return nil
 	}
-	return ch.ExpectedLoss(c.Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
+	loss := ch.ExpectedLoss(c.Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
+	for _, part := range condition.PossibleLoss(c, ch.Best.Server) {
+		loss = append(loss, part.Message)
+	}
+	return loss
+}
+
+// Loss returns what the open recovery has lost, or may have.
+func Loss(c *assess.Cluster) []model.LostPart {
+	to := c.Server(c.Intent.To)
+	if c.Intent.Kind != model.KindFailover || to == nil {
+		return c.LostTransactions()
+	}
+	return append(c.LostTransactions(), condition.PossibleLoss(c, to)...)
 }
 
 // refuseReplacing returns the reasons why a failover of this primary needs force, whatever the

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/explain/say"
@@ -47,6 +48,11 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 			t.Refusals = append(t.Refusals, *no)
 		}
 	}
+	t.Add(refuseTooFewReplicas(c))
+	if n := WaitCountToKeep(c); n > c.Policy.WaitCount {
+		t.Changes = append(t.Changes, model.ManageChange{Node: string(c.PrimaryAddr),
+			Description: fmt.Sprintf("keep the wait count of %d, and raise policy.wait_count to that number", n)})
+	}
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
 		t.Warnings = append(t.Warnings, say.WillEnableSemiSync(c.PrimaryAddr))
 	}
@@ -68,6 +74,7 @@ func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 		return t
 	case c.IsDead(c.PrimaryAddr):
 		t.Warnings = append(t.Warnings, say.WillFailOverAtOnce(c.PrimaryAddr))
+	case c.Primary.Fresh() && c.Site.State == model.SiteAsking: // only a managed site learns its role
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
 		t.Add(refuse.ManageWithoutPrimary(c.PrimaryAddr))
 	}
@@ -81,9 +88,10 @@ func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 			t.Add(refuse.ManageProxyConflict(c.PrimaryAddr, p.Node, p.Conflict))
 		case p.Error != "":
 			t.Add(refuse.ManageProxyError(c.PrimaryAddr, p.Node, p.Error))
-		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr:
+		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr && !isForeign(c, p.Writer):
 			t.Add(refuse.ManageOtherWriter(c.PrimaryAddr, p.Node, p.Writer))
 		}
+		t.Add(refuseForeignServers(c, &p))
 		for _, what := range p.Drift {
 			t.Changes = append(t.Changes, model.ManageChange{Node: p.Node, Description: what})
 		}
@@ -97,6 +105,9 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 		list = append(list, model.ManageChange{Node: string(step.Target),
 			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
 	}
+	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
+		list = append(list, keptSyncing())
+	}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, model.ManageChange{Node: string(c.PrimaryAddr),
 			Description: say.WritesHeartbeats})
@@ -104,11 +115,29 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 	return list
 }
 
+func keptSyncing() model.ManageChange {
+	return model.ManageChange{Node: "each server", Description: condition.SyncingIsKept}
+}
+
+// PlanConsent describes what changes in a managed cluster when Remora may keep its settings.
+func PlanConsent(c *assess.Cluster) model.ManagePlan {
+	t := model.ManagePlan{Refusals: []model.Refusal{}, Warnings: []string{}}
+	for _, s := range c.Servers {
+		for _, set := range condition.KeptSyncing(c, s) {
+			t.Changes = append(t.Changes, model.ManageChange{Node: string(s.Addr), Description: set.Statement()})
+		}
+	}
+	t.Changes = append(t.Changes, keptSyncing())
+	return t
+}
+
 // PlanRelease describes what prevents the release of a cluster. Only the sidecars know the changes
 // in their proxies.
 func PlanRelease(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}}
 	switch {
+	case c.AwaitsChecks: // no proxy has had a route
+		return t
 	case c.Observed:
 		t.Add(refuse.AlreadyObserved(c.PrimaryAddr, c.Snapshot.Cluster))
 		return t
@@ -141,6 +170,9 @@ func Leftovers(c *assess.Cluster) []string {
 	}
 	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
 		list = append(list, say.SemiSyncRemains(c.PrimaryAddr))
+	}
+	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
+		list = append(list, condition.SyncingStays)
 	}
 	return append(list, LeftInStores(c)...)
 }

@@ -2,12 +2,12 @@ package decision
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/explain/say"
@@ -33,7 +33,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	case !c.Primary.WasRead() && c.Reach(c.PrimaryAddr) == topology.Unclear:
 		return model.NewReadiness(model.ReadinessUnknown, say.PrimaryUnread)
 	}
-	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
+	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended), risks: condition.Risks(c)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
 		return t.HasProblem() || !t.Preflight.At.IsZero()
 	})
@@ -59,6 +59,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	catalogue.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
+	r.Risks = x.risks
 	return r
 }
 
@@ -74,6 +75,7 @@ type preflight struct {
 	outage    model.Estimate
 	testedAt  time.Time // zero: a server of the plan has not been tested
 	obstacles []model.Refusal
+	risks     []model.Risk
 	warnings  []string
 }
 
@@ -85,21 +87,7 @@ func (x *preflight) result() model.Readiness {
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, say.PreflightUnfinished)
 	}
-	if g := x.Guarantee(x.Server(x.target)); !g.Holds {
-		return model.NewReadiness(model.ReadyWithLoss, g.Reason)
-	}
-	for _, t := range x.ServerTests {
-		if risks := t.Preflight.Risks; len(risks) > 0 && x.Server(t.Server) != nil {
-			return model.NewReadiness(model.ReadyWithLoss, fmt.Sprintf("on %s, %s", t.Server, risks[0]))
-		}
-	}
-	for _, p := range x.Snapshot.Proxies {
-		if p.RepeatsWrites != "" {
-			return model.Readiness{Level: model.ReadyWithLoss,
-				Message: say.CanRepeatWrites(p.Node, p.RepeatsWrites)}
-		}
-	}
-	return model.NewReadiness(model.ReadyWithoutLoss, "")
+	return condition.Readiness(x.Cluster, x.risks, x.Server(x.target))
 }
 
 func (x *preflight) add(list ...model.Refusal) {

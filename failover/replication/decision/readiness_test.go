@@ -50,8 +50,8 @@ func TestReadiness(t *testing.T) {
 		"manual":     {func(b *scene.Builder) { b.Case.Policy.Failover = policy.Manual }, model.ReadinessOff, "manual", 0},
 		"no replica": {func(b *scene.Builder) { b.Kill("b", "c") }, model.NotReady, "cannot read", 0},
 
-		"a setting can lose writes": {tested("c", model.ServerTest{Preflight: model.Preflight{Risks: []string{"sync_binlog is 0"}}}),
-			model.ReadyWithLoss, "on c:3306, sync_binlog is 0", 0},
+		"a setting can lose writes": {func(b *scene.Builder) { b.Inst("c").State.BinlogFormat = "STATEMENT" },
+			model.ReadyWithLoss, "on c:3306, binlog_format is STATEMENT", 0},
 		"a proxy repeats writes": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].RepeatsWrites = "x is 1" },
 			model.ReadyWithLoss, "can repeat writes: in the proxy on s1, x is 1", 0},
 		"a proxy kills statements": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].KillsOnDisconnect = true },

@@ -33,7 +33,7 @@ func failingFor(c *assess.Cluster, a topology.Addr) (d time.Duration) {
 
 // replacement is a candidate that takes the place of a target which cannot be promoted for now. It
 // must have received as much as the target. A candidate that can be opened at once does so after a
-// short wait.
+// short wait, unless it is doubted.
 func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 	stuck := failingFor(p.Cluster, p.In.To)
 	if !kept.Ok() || kept.Request.Target != "" || stuck == 0 || !p.by.usesGTID() {
@@ -43,7 +43,7 @@ func replacement(p *Planner, kept promotion.Choice) *promotion.Candidate {
 		if x == kept.Best || kept.CompareCosts(x, kept.Best) > 0 {
 			continue
 		}
-		canOpenAtOnce := x.Fresh() && x.HasAppliedAll()
+		canOpenAtOnce := x.Fresh() && x.HasAppliedAll() && !x.Yields
 		hasWaitedEnough := stuck >= p.Policy.Lag.Wait.D() || (canOpenAtOnce && stuck >= attemptWait.D())
 		hasAsMuch := x.Counted.Contains(kept.Best.Counted) == assess.Yes
 		other := kept.Keep(x.Addr)

@@ -68,18 +68,24 @@ func awaitLost(p *Planner, ch *promotion.Choice) model.Step {
 
 // isBetter reports whether the best candidate is worth a change of the target. A lower lag does not
 // count for a candidate that has already been too slow, because [replacement] would undo the
-// change.
+// change. A preferred target stays until a step fails there: while it fetches from a donor, it
+// reports the age of these transactions as its lag, however few they are.
 func (p *Planner) isBetter(best *promotion.Candidate, kept promotion.Choice) bool {
+	if kept.Ok() && kept.Best.IsPreferredTo(best) && failingFor(p.Cluster, p.In.To) == 0 {
+		return false
+	}
 	if !kept.Ok() || best.Counted.Compare(kept.Best.Counted) == gtid.Ahead {
 		return true
 	}
-	return kept.Best.Late && failingFor(p.Cluster, best.Addr) == 0
+	return (kept.Best.Late || kept.Best.Yields) && failingFor(p.Cluster, best.Addr) == 0
 }
 
 func whyRetarget(p *Planner, kept promotion.Choice) string {
 	switch {
 	case !kept.Ok():
 		return say.TargetUnfit(p.In.To, p.target)
+	case kept.Best.Yields:
+		return kept.Best.Doubt.String()
 	case kept.Best.Late:
 		return say.TargetLags(p.In.To, p.target)
 	default:

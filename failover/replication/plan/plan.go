@@ -56,6 +56,7 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		p.switchover()
 	}
 	p.planSyncing()
+	p.closeReplicas()
 	return p.guarded()
 }
 

@@ -59,6 +59,8 @@ type Candidate struct {
 	direct    bool   // replicates directly from the primary
 	resort    int    // 1: is in another data center, 2: in another region, as the last resort
 	lacks     string // a database of the primary that it does not have
+	// Doubt is the reason why its tables may lack what its history has; nil if there is none.
+	Doubt *reason.Reason
 
 	Refusals []model.Refusal
 	// MustBeNamed is true if it has errant transactions, and no operator has named it. They would
@@ -73,6 +75,7 @@ type comparison struct {
 	fetch            uint64          // transactions to fetch from the donor
 	serversAhead     int             // how many others received transactions that this one will lack, also with its donor
 	Late             bool            // it lags, and another one does not
+	Yields           bool            // it is doubted, and another one can be promoted with as many transactions
 	excessiveCatchUp time.Duration   // its time to catch up if that is too long; otherwise 0
 	lost             []topology.Addr // replicas that could not follow it
 }
@@ -123,7 +126,7 @@ func (s *selection) candidate(server *assess.Server) *Candidate {
 		x.Counted = server.ProgressWithoutErrant()
 	}
 	x.lag, x.lagKnown = server.ApplyLag()
-	x.applyTime = server.ApplyTime()
+	x.applyTime, x.Doubt = server.ApplyTime(), s.WhyDoubted(server)
 	x.direct = server.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)
@@ -153,6 +156,9 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	c := model.Candidate{Addr: x.Addr, Eligible: s.Fits(x), Refusals: x.Refusals}
 	if !c.Eligible {
 		return c
+	}
+	if x.Doubt != nil {
+		c.Rank = append(c.Rank, "doubted, because "+x.Doubt.String())
 	}
 	if s.Request.Kind != model.KindSwitchover {
 		switch {

@@ -66,6 +66,7 @@ func choose(c *assess.Cluster, q Criteria) Choice {
 	}
 	ch.judgeLag()
 	s.judgeUsability()
+	s.judgeDoubts()
 	slices.SortStableFunc(s.All, s.ranking())
 	for _, x := range s.All {
 		if s.Eligible(x) {
@@ -98,13 +99,13 @@ func (ch *Choice) checkLossAndApplyForce(sources []*Candidate) {
 
 // judgeLag decides about lag before anything is changed. If a candidate does not lag, the lagging
 // ones are refused; if all of them lag, the policy decides. After a recovery has started, lag
-// refuses nobody any more, but still lowers the rank.
+// refuses nobody any more, but still lowers the rank. A doubted candidate is no such alternative.
 func (ch *Choice) judgeLag() {
 	inTime := false
 	for _, x := range ch.All {
 		x.judgeDelay(ch.maxLag().D())
 		whole := x.serversAhead == 0 || ch.Policy.Durability != policy.SemiSync
-		isPrompt := x.excessiveCatchUp == 0 && !x.applyTime.IsStalled()
+		isPrompt := x.excessiveCatchUp == 0 && !x.applyTime.IsStalled() && x.Doubt == nil
 		inTime = inTime || (isPrompt && whole && ch.Fits(x))
 	}
 	ch.refusesLag = !ch.Request.Open && (inTime || ch.Request.Kind == model.KindSwitchover ||
@@ -120,6 +121,12 @@ func (ch *Choice) judgeLag() {
 
 var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, policy.Neutral: 2, policy.PreferNot: 3,
 	policy.MustNot: 4}
+
+// IsPreferredTo reports whether the policy prefers a candidate to another one, and neither a doubt
+// nor a loss speaks against that.
+func (x *Candidate) IsPreferredTo(o *Candidate) bool {
+	return promotionOrder[x.rule.Promotion] < promotionOrder[o.rule.Promotion] && x.serversAhead <= o.serversAhead && !x.Yields
+}
 
 // refuseDivergent refuses if two candidates each have what the other lacks.
 func (ch *Choice) refuseDivergent(sources []*Candidate) {
@@ -253,6 +260,16 @@ func (s *selection) judgeUsability() {
 	}
 }
 
+// judgeDoubts puts a doubted candidate last, also if it has received more: the others fetch that
+// from it. Only if they cannot does it keep its place, so that a doubt never prevents a failover.
+func (s *selection) judgeDoubts() {
+	for _, x := range s.All {
+		x.Yields = x.Doubt != nil && slices.ContainsFunc(s.All, func(o *Candidate) bool {
+			return o.Doubt == nil && o.serversAhead <= x.serversAhead && s.Fits(o)
+		})
+	}
+}
+
 // Unusable returns what would hinder the use of a candidate as the primary.
 func (s *selection) Unusable(x *Candidate) []model.Refusal { return s.refusalsOf(x, usability) }
 
@@ -264,7 +281,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	format := s.MostCommon(func(x *assess.Server) string { return x.BinlogFormat })
 	return func(a, b *Candidate) int {
 		return cmp.Or(assess.FalseFirst(!s.Fits(a), !s.Fits(b)),
-			s.CompareCosts(a, b),
+			s.CompareCosts(a, b), assess.FalseFirst(a.Yields, b.Yields),
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),

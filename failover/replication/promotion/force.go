@@ -17,7 +17,7 @@ const (
 	costsTime         cost = iota + 1 // writes return later
 	breaksPolicy                      // a person has excluded the server
 	harmsService                      // clients or replicas cannot use the new primary
-	mayLoseDatabase                   // it lacks a database, which may be a local one of the primary
+	mayLoseDatabase                   // it is doubted, or lacks a database that may be a local one of the primary
 	undoesSetting                     // a state that a person has kept on purpose is gone
 	losesTransactions                 // the newest transactions are lost
 	losesRows                         // older rows or whole tables are lost
@@ -39,6 +39,7 @@ var costOf = map[string]cost{
 	"writes":              harmsService,
 	"too_few_replicas":    harmsService,
 	"durability":          harmsService,
+	"doubted":             mayLoseDatabase,
 	"channels":            undoesSetting,
 	"delayed":             undoesSetting,
 	"stopped_manually":    undoesSetting,
@@ -68,7 +69,7 @@ func (x *Candidate) costs() []cost {
 	for _, r := range x.Refusals {
 		list = append(list, costOf[r.Rule])
 	}
-	if x.lacks != "" {
+	if x.lacks != "" || x.Doubt != nil {
 		list = append(list, mayLoseDatabase)
 	}
 	slices.Sort(list)

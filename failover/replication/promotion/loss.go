@@ -49,6 +49,9 @@ func (ch *Choice) suspectedLoss() []string {
 	if lacks := ch.DescribeMissingDatabases(ch.Best.Addr); lacks != nil {
 		loss = append(loss, lacks.String())
 	}
+	if ch.Best.Doubt != nil {
+		loss = append(loss, ch.Best.Doubt.String())
+	}
 	if words := ch.DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != nil {
 		loss = append(loss, words.String())
 	}

@@ -97,6 +97,9 @@ var PromotionChecks = []PromotionCheck{
 		return say.VersionFits(x.Addr, x.Version)
 	}},
 	{"complete data", func(s *selection, x *Candidate) string {
+		if why := s.WhyTablesAreUnknown(x.Server); why != nil {
+			return "Remora could not compare the names of the tables: " + why.String()
+		}
 		return say.DataComplete(x.Addr, s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {

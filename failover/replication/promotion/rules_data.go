@@ -87,6 +87,14 @@ func mayLackRows(_ *selection, x *Candidate) *reason.Reason {
 	return x.Integrity.Why(assess.Incomplete)
 }
 
+// isDoubted refuses only a switchover. In a failover, a doubt lowers the rank.
+func isDoubted(s *selection, x *Candidate) *reason.Reason {
+	if !s.beginsSwitchover() {
+		return nil
+	}
+	return x.Doubt
+}
+
 func receivedNothing(s *selection, x *Candidate) *reason.Reason {
 	executed := s.Primary.WasRead() && !s.Primary.Executed.Empty()
 	return say.ReceivedNothing.If(executed && x.Fresh() && x.Progress().Empty(), x.Addr, s.PrimaryAddr)

@@ -26,6 +26,7 @@ var PromotionRules = []promotionRule{
 	{Name: model.RuleErrant, Check: "no errant transactions", find: hasErrant, remedy: nameErrant},
 	{Name: model.RuleClone, Check: "complete data", find: cloneUnfinished},
 	{Name: "incomplete", Check: "complete data", find: mayLackRows},
+	{Name: model.RuleDoubted, Check: "complete data", find: isDoubted},
 	{Name: model.RuleForgotten, Check: "complete data", find: hasForgotten},
 	{Name: model.RuleServerID, Check: "complete data", find: sharesServerID},
 	{Name: "empty", Check: "complete data", find: receivedNothing},

@@ -36,8 +36,8 @@ func emptyServerClones(c *assess.Cluster) (steps []model.Step) {
 	return steps
 }
 
-// mayRebuild reports whether the policy allows a clone to a server, and nobody has another use for
-// that server.
+// mayRebuild reports whether the policy allows a clone to a server, nobody has another use for that
+// server, and its donor is not doubted.
 func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
 	if c.Policy.Rejoin != policy.RejoinClone || !c.Primary.Fresh() || refuseCloneFromPrimary(c, s) != nil {
 		return false
@@ -50,7 +50,7 @@ func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
 	if isStoppedByPerson || s.IsDelayed() || c.Downtime(s.Addr) != nil {
 		return false
 	}
-	return len(c.ReplicasOf(s.Addr)) == 0
+	return len(c.ReplicasOf(s.Addr)) == 0 && c.WhyDoubted(c.Server(donorFor(c, s))) == nil
 }
 
 // needsClone reports whether a clone was interrupted, the primary has purged what the server needs,

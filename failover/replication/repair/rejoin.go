@@ -253,6 +253,8 @@ func whyClone(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	switch {
 	case s.IsTainted():
 		return reason.New(s.Integrity.Message)
+	case c.WhyDoubted(s) != nil && extra.Empty():
+		return c.WhyDoubted(s)
 	case !extra.Empty():
 		return say.HasExtra.Reason(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr)
 	case s.Executed.Empty():

@@ -39,7 +39,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	if c.Intent != nil || c.PrimaryAddr == "" {
 		return nil
 	}
-	steps := syncingRepairs(c)
+	steps := append(syncingRepairs(c), keepSyncing(c)...)
 	add := func(s model.Step, wanted bool) {
 		if wanted {
 			s.BlocksWrites = commitsWaitFor(c, s)
@@ -206,7 +206,7 @@ func fenceRogueWriter(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if !s.Writable() {
 		why = say.RogueUpstreamChannel(s.Addr, c.PrimaryAddr)
 	}
-	return model.Step{Kind: model.SetReadOnly, Target: s.Addr, Reason: why},
+	return model.Step{Kind: model.SetReadOnly, Target: s.Addr, Reason: why, ReadsStart: s.Writable() && !runsSinceItWasPrimary(s)},
 		!s.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(s))
 }
 
@@ -264,7 +264,7 @@ func sourceFor(c *assess.Cluster, s *assess.Server) (source topology.Addr, why *
 	source = c.SourceOf(s.Addr)
 	known := c.Server(source)
 	switch src := s.ChannelTo(c.PrimaryAddr); {
-	case src != nil && src.NeverConnected && src.SQL == topology.ThreadNo && src.SQLError == "":
+	case src != nil && c.IsLeftUnstarted(s) && src.SQL == topology.ThreadNo && src.SQLError == "":
 		return c.PrimaryAddr, say.NeverStarted.Reason(s.Addr, c.PrimaryAddr)
 	case known == nil || source == c.PrimaryAddr:
 		return "", nil // an operator has configured a source outside of the cluster

@@ -1,4 +1,5 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- /* `helm upgrade --reuse-values` has no value for raft. */}}
+{{- if or .Values.networkPolicy.enabled (ne (toString .Values.networkPolicy.raft) "false") }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {{- include "remora.metadata" (list . "voter" "") | nindent 2 }}
@@ -11,6 +12,12 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "remora.selector" (list . "voter") | nindent 14 }}
+        {{- /* A recovery is refused while it can reach a voter. */}}
+        - podSelector:
+            matchLabels: {{- include "remora.selector" (list . "recover") | nindent 14 }}
+    {{- if not .Values.networkPolicy.enabled }}
+    - ports: [{port: 3030}, {port: 1, endPort: 3029}, {port: 3032, endPort: 65535}]
+    {{- else }}
     - ports: [{port: 3030}]
       from:
         - podSelector:
@@ -20,6 +27,9 @@ spec:
         {{- range .Values.networkPolicy.apiFrom }}
         - {{ toJson . }}
         {{- end }}
+    {{- end }}
+{{- end }}
+{{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

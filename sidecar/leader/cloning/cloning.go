@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -174,7 +173,7 @@ func (d *Cloner) copyData(ctx context.Context, step model.Step) error {
 	}
 	began := time.Now()
 	out := d.Commands.Run(ctx, hooks.Command{
-		Args: hooks.Shell(o.Expand(line)), Env: o.Environment(), Timeout: step.Limit(), Keep: cloneKeep,
+		Args: hooks.Shell(o.Expand(line)), Env: o.Environment(), Timeout: step.Limit(), Keep: cloneKeep, Name: "clone-" + d.Cluster,
 		Watch: func(piece []byte) {
 			for _, m := range progressLine.FindAllSubmatch(piece, -1) {
 				copied, _ := strconv.ParseUint(string(m[1]), 10, 64)
@@ -183,16 +182,15 @@ func (d *Cloner) copyData(ctx context.Context, step model.Step) error {
 			}
 		},
 	})
-	out.Output = progressLine.ReplaceAllString(out.Output, "")
 	d.Log.Info("clone command ended", "server", step.Target, "donor", step.Source,
-		"exit", out.Exit, "took", out.Took, "output", out.Output)
+		"exit", out.Exit, "took", out.Took, "message", hooks.Message(out.Output))
 	switch {
 	case out.Err == nil:
 		return nil
 	case out.Exit == exitUnchanged:
-		return fmt.Errorf("the clone command has changed nothing: %w", CommandError(out))
+		return fmt.Errorf("the clone command has changed nothing: %w", out.Failure())
 	}
-	return fmt.Errorf("%w, because the clone command failed: %w", model.ErrDataGone, CommandError(out))
+	return fmt.Errorf("%w, because the clone command failed: %w", model.ErrDataGone, out.Failure())
 }
 
 // watchClone reports the progress of MySQL's CLONE until end is called.
@@ -210,15 +208,4 @@ func (d *Cloner) watchClone(ctx context.Context, a topology.Addr) (end func()) {
 		cancel()
 		running.Wait()
 	}
-}
-
-// CommandError describes the failure of a command with the end of its output; nil for a success.
-func CommandError(out hooks.Result) error {
-	if out.Err == nil {
-		return nil
-	}
-	const shown = 300
-	text := []rune(out.Output)
-	return fmt.Errorf("%w%s", out.Err, phrase.When(len(text) > 0, ". Its output ends with: %s",
-		string(text[max(0, len(text)-shown):])))
 }

@@ -113,13 +113,14 @@ func (s *Discovery) Discover(ctx context.Context, c *assess.Cluster) (some, reco
 		return false, false
 	}
 	cmd := &ledger.Discover{Cluster: s.Cluster, Addrs: found}
-	if _, exists := s.Raft.State().Clusters[s.Cluster]; !exists && s.Raft.State().Observes(s.Cluster) {
+	if _, exists := s.Raft.State().Clusters[s.Cluster]; !exists {
 		if !s.knowsAllProxies() {
 			return true, false
 		}
 		// If a sidecar or a proxy has a route, Remora controlled the cluster with a former ledger,
 		// unless it has released the cluster since.
 		cmd.Observe = s.Evidence.NewestEpoch(s.Cluster) == 0 || s.isReleased()
+		cmd.AwaitsChecks = cmd.Observe && !s.Raft.State().Observes(s.Cluster)
 	}
 	_, err := s.Proposer.Commit(ctx, ledger.Command{Discover: cmd})
 	if err != nil {

@@ -85,14 +85,14 @@ func (q *Queries) read(ctx context.Context, a topology.Addr, queries policy.Quer
 		}
 		text, err := q.querier.QueryValue(bounded, a, query)
 		if err == nil && !plainValue.MatchString(text) {
-			err = fmt.Errorf("invalid value %.70q; expected up to 128 letters, digits or the characters `_.:/@-`", text)
+			err = errors.New("invalid value; expected up to 128 letters, digits or the characters `_.:/@-`")
 		}
 		isLocation := key == "data_center" || key == "region"
 		if err == nil && isLocation && text == "" && last != "" {
 			err = errors.New("the query no longer returns a value") // an unknown location would permit every promotion
 		}
 		if err == nil && key == "promotion" && text != "" && !slices.Contains(policy.Promotions, policy.Promotion(text)) {
-			err = fmt.Errorf("the query returned %q, which is not a valid promotion rule", text)
+			err = errors.New("the query returned a value that is not a valid promotion rule")
 		}
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("queries.%s: %w", key, err))

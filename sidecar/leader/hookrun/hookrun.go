@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -83,11 +82,11 @@ func StopsRecovery(c *model.Input, r model.HookResult) bool {
 	return r.Error != "" && !c.Policy.Hooks.At(r.Hook)[r.Number-1].MayFail
 }
 
-// HookFailed describes the failure of a hook with the last line of its output.
+// HookFailed describes the failure of a hook with the public lines of its output.
 func HookFailed(r model.HookResult) string {
 	words := fmt.Sprintf("%s failed on %s: %s", r, r.Node, r.Error)
-	if last := r.Output[strings.LastIndexByte(r.Output, '\n')+1:]; last != "" {
-		words += fmt.Sprintf("; its last output was %q", last)
+	if said := hooks.Message(r.Output); said != "" {
+		words += fmt.Sprintf("; it said %q", said)
 	}
 	return words
 }
@@ -138,12 +137,12 @@ func (h *Runner) Run(ctx context.Context, c *assess.Cluster, place int, o diagno
 	p, rec := o.Hook, &o.Recovery
 	hook := c.Policy.Hooks.At(p)[place]
 	line, isDefined := h.Config.Current().Commands[hook.Command]
-	r := model.HookResult{Hook: p, Number: place + 1, Command: o.Expand(line), Started: time.Now(),
+	r := model.HookResult{Hook: p, Number: place + 1, Command: "commands." + hook.Command, Started: time.Now(),
 		Node: h.Config.Node}
 	out := hooks.Result{Err: ErrUndefined(h.Config, hook.Command)}
 	if isDefined {
 		out = h.Commands.Run(ctx, hooks.Command{
-			Args: hooks.Shell(r.Command), Env: append(o.Environment(), env...), Timeout: c.Policy.Hooks.TimeoutOf(hook),
+			Args: hooks.Shell(o.Expand(line)), Env: append(o.Environment(), env...), Timeout: c.Policy.Hooks.TimeoutOf(hook),
 		})
 	}
 	r.Took, r.Exit, r.Output = topology.Duration(out.Took), out.Exit, out.Output
@@ -153,7 +152,7 @@ func (h *Runner) Run(ctx context.Context, c *assess.Cluster, place int, o diagno
 	h.Count(&r)
 	if r.Error != "" {
 		h.Log.Warn("hook failed", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took,
-			"error", r.Error, "output", r.Output)
+			"error", r.Error, "message", hooks.Message(r.Output))
 		return r
 	}
 	h.Log.Info("hook done", "hook", r.String(), "recovery", rec.Intent.ID, "took", r.Took)

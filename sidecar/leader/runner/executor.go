@@ -94,6 +94,9 @@ func (e *Executor) perform(ctx context.Context, step model.Step) error {
 	step.Upstream = standby.PlanFor(state.Spec(e.Cluster).Upstream, state.Clusters[e.Cluster].Site)
 	record := state.Clusters[e.Cluster].Records.Of(step.Target)
 	step.UndoList = record.Undo
+	step.MayHaveUsedTLS = slices.ContainsFunc(ledger.FeaturesOff(state.Version), func(f ledger.Feature) bool {
+		return f.Name == ledger.FeatureReplicationTLS
+	})
 	opens := step.Kind == model.Promote || step.Kind == model.SetWritable
 	if opens && record.Undo.Has(model.RelaxedSyncing) {
 		return fmt.Errorf("%s: the syncing of that server has not been restored, so nothing was changed", step)

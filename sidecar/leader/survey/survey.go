@@ -77,14 +77,16 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 			Properties: cl.Properties, Intent: cl.Intent, Site: cl.Site,
 			Downtime: s.Evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 			Paused: s.Evidence.Paused(state.PauseOf(cluster), now), Observed: state.Observes(cluster),
-			Promotable: cl.Promotable, EverListed: cl.EverListed},
+			LacksDoubts:  !state.StoresDoubts(),
+			AwaitsChecks: cl.AwaitsChecks, Promotable: cl.Promotable, EverListed: cl.EverListed},
 		Installation: model.Installation{NeedsProxy: spec.UsesProxy(),
 			HasAllowList: len(s.Config.Current().Discovery.Allow) > 0,
 			LeaseTime:    topology.Duration(s.Evidence.Leases.LeaseTime())},
-		PastRecoveries: model.PastRecoveries{Last: cl.Last(), ChainStart: model.ChainStart(cl.Recoveries),
-			Stopped: cl.Stopped(), NextID: cl.NextID()},
+		PastRecoveries: model.PastRecoveries{Last: cl.Last().WithoutHookTexts(), ChainStart: model.ChainStart(cl.Recoveries),
+			Stopped: cl.Stopped().WithoutHookTexts(), NextID: cl.NextID()},
 		Samples: model.Samples{Upstream: model.Upstream{Upstream: spec.Upstream}},
 	}
+	c.KeepsSettings, c.AwaitsConsent = state.Keeping(cluster)
 	for _, r := range cl.Recoveries {
 		if r.NeedsReview() {
 			c.Losses = append(c.Losses, r.WithoutDetails())

@@ -7,8 +7,6 @@ steps:
   - expect-output status | Replication was stopped on {db1} | remora replica stop
   - sql db0 SET GLOBAL rpl_semi_sync_master_enabled=0
   - expect-output status | Semi-sync was disabled on {db0} | remora pause
-  - sql db2 STOP REPLICA; RESET REPLICA ALL
-  - expect-output status | The source of {db2} was changed | remora replica detach
   - expect-readiness ready
   - kill primary
   - expect-output status | News Failed over from {db0}

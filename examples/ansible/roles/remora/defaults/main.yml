@@ -10,7 +10,8 @@ remora_proxysql: 127.0.0.1:6032
 remora_proxysql_user: admin
 # The address at which the other nodes reach this one.
 remora_address: "{{ ansible_host | default(inventory_hostname) }}"
-# Further options of `remora init`, such as [--ca, /etc/mysql/ca.pem].
+# Further options of `remora init`, such as [--ca, /etc/mysql/ca.pem]. The durability is
+# semi_sync, which needs two replicas. To accept losses instead, add [--durability, async].
 remora_init_options: []
 # True lets Remora fail over. Stop any other failover tool first.
 remora_manage: false

@@ -1,0 +1,48 @@
+package model
+
+import (
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// MaxMissingTables is the number of missing tables that a comparison names.
+const MaxMissingTables = 10
+
+// TableQuestion asks which tables of a primary its replicas lack.
+type TableQuestion struct {
+	Primary  topology.Addr
+	Replicas []topology.Addr
+	// Optional are the tables that a replica may lack.
+	Optional policy.TablePatterns
+	// Sought are the tables of earlier doubts, which the primary may lack too.
+	Sought []string
+	// Patience is how long a replica may need to apply what the primary has at the start.
+	Patience time.Duration
+}
+
+// TableNames is the answer to a [TableQuestion].
+type TableNames struct {
+	// Primary is the server with which the others were compared.
+	Primary topology.Addr `json:"primary"`
+	// Cost is how long the primary needed to list its tables.
+	Cost topology.Duration `json:"cost,omitempty"`
+	// Servers has an entry for the primary, and for each replica of the question.
+	Servers []ServerTables `json:"servers,omitempty"`
+}
+
+// ServerTables is what a comparison of table names has found on one server.
+type ServerTables struct {
+	Server topology.Addr `json:"server"`
+	// IsCompared is true if the server was listed with the transactions of the primary.
+	IsCompared bool `json:"is_compared,omitempty"`
+	// Missing are tables of the primary that it lacks, as "DATABASE.TABLE".
+	Missing []string `json:"missing,omitempty"`
+	// HasMore is true if further tables may be missing.
+	HasMore bool `json:"has_more,omitempty"`
+	// Found are the sought tables that it has.
+	Found []string `json:"found,omitempty"`
+	// Error is the reason why tables could not be listed.
+	Error string `json:"error,omitempty"`
+}

@@ -1,0 +1,53 @@
+package proxysql
+
+import (
+	"context"
+	"slices"
+
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// This file finds the ways to a cluster other than the default hostgroups of its users.
+
+const readDestinations = "SELECT DISTINCT destination_hostgroup, username FROM runtime_mysql_query_rules " +
+	"WHERE destination_hostgroup IS NOT NULL LIMIT 10000"
+
+// readRuleUsers returns, for each hostgroup, those of the sorted users whom a query rule can send
+// there.
+func (a *Admin) readRuleUsers(ctx context.Context, users []string) (map[int][]string, error) {
+	rows, err := a.query(ctx, 2, statement{"read the destinations of query rules", readDestinations})
+	reach, isForAll := map[int][]string{}, map[int]bool{}
+	for _, r := range rows {
+		group := ints(r[:1])[0]
+		_, isUser := slices.BinarySearch(users, r[1])
+		if r[1] == "" {
+			reach[group], isForAll[group] = users, true
+		} else if isUser && !isForAll[group] {
+			reach[group] = append(reach[group], r[1])
+		}
+	}
+	return reach, err
+}
+
+// ruleUsersOf returns [topology.Proxy.RuleUsers].
+func (e *experience) ruleUsersOf(hg Hostgroups, reported []string) []string {
+	users := slices.Compact(slices.Sorted(slices.Values(slices.Concat(e.ruleUsers[hg.Writer], e.ruleUsers[hg.Reader]))))
+	users = slices.DeleteFunc(users, func(user string) bool { return slices.Contains(reported, user) })
+	if len(users) == 0 {
+		return nil
+	}
+	return users[:min(len(users), maxUsers)]
+}
+
+// otherHostgroups returns [topology.Proxy.OtherHostgroups].
+func (e *experience) otherHostgroups(route topology.Route, hg Hostgroups) (list []int) {
+	for group := range e.users {
+		u, isThere := e.of[poolKey{group, route.Writer}]
+		isOwn := group == hg.Writer || group == hg.Reader
+		if isThere && !isOwn && !u.isUnused {
+			list = append(list, group)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
