@@ -147,31 +147,43 @@ func setVariables(values map[string]string) (statements []string) {
 	return statements
 }
 
-// CountPinnedSessions counts the idle sessions that keep a connection to a writer only because they
-// inserted, or have an open transaction, and that have executed nothing for a time. Sessions that
-// always keep their connection do not count: those of users with fast_forward, and all without
-// multiplexing.
-func (a *Admin) CountPinnedSessions(ctx context.Context, hg Hostgroups, idle time.Duration) (int, error) {
+// AttachedSession is a session that has a connection to a writer.
+type AttachedSession struct {
+	ID         int
+	Connection int  // the local port of that connection
+	IsIdle     bool // it executes no statement
+	// Since is how long it has been in this state at least. The clock of a thread of ProxySQL stands
+	// still until the thread has work, for up to a second.
+	Since time.Duration
+}
+
+// AttachedSessions lists the sessions that have a connection to a writer only for a time: during a
+// statement or a transaction, or after an INSERT. It leaves out those that always keep their
+// connection, such as all without multiplexing, and those of users with fast_forward.
+func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]AttachedSession, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer end()
 	mask := 0
 	for _, k := range connectionFlags {
 		mask |= k.flag
 	}
-	rows, err := a.listSessions(ctx, 1, statement{"read idle sessions",
-		fmt.Sprintf("SELECT COUNT(*) FROM stats_mysql_processlist "+
-			"WHERE command = 'Sleep' AND srv_host <> '' AND hostgroup = %d AND time_ms >= %d AND (status_flags & %d) = 0 "+
+	rows, err := a.listSessions(ctx, 4, statement{"read sessions with a connection",
+		fmt.Sprintf("SELECT SessionID, COALESCE(l_srv_port, 0), command = 'Sleep', time_ms FROM stats_mysql_processlist "+
+			"WHERE srv_host <> '' AND hostgroup = %d AND (status_flags & %d) = 0 "+
 			"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+
-			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0'))",
-			hg.Writer, idle.Milliseconds(), mask)})
-	if err != nil || len(rows) != 1 {
-		return 0, err
-	}
-	return ints(rows[0])[0], nil
+			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0')) "+
+			"ORDER BY 3 DESC, 4 DESC LIMIT %d", hg.Writer, mask, mostAttached)})
+	return xslices.Map(rows, func(row []string) AttachedSession {
+		n := ints(row)
+		return AttachedSession{ID: n[0], Connection: n[1], IsIdle: n[2] == 1, Since: time.Duration(n[3]) * time.Millisecond}
+	}), err
 }
+
+// mostAttached limits that list, which begins with the sessions that have been idle longest.
+const mostAttached = 1000
 
 func (a *Admin) execAll(ctx context.Context, name string, statements ...string) error {
 	return a.exec(ctx, xslices.Map(statements, func(text string) statement { return statement{name, text} })...)

@@ -7,18 +7,18 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// A switchover waits for the sessions that CountPinnedSessions counts. Sessions that always keep
+// A switchover waits for the sessions that AttachedSessions lists. Sessions that always keep
 // their connection would only delay it.
 func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
-	onRealProxy(t, func(t *testing.T, b *bench) { // the simulator does not list the connections of idle sessions
+	onProxies(t, func(t *testing.T, b *bench) {
 		s := database(t)
 		b.apply(t, topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open})
 		client := openClient(t, b)
 		counts := func(what string, want int) {
 			t.Helper()
 			eventually(t, what, func() (bool, string) {
-				n, err := b.admin.CountPinnedSessions(within(t), tens, 0)
-				return err == nil && n == want, fmt.Sprint(n, " sessions, want ", want, ": ", err)
+				list, err := b.admin.AttachedSessions(within(t), tens)
+				return err == nil && len(list) == want, fmt.Sprint(list, ", want ", want, " sessions: ", err)
 			})
 		}
 		client.exec(t, "BEGIN")

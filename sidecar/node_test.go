@@ -3,6 +3,7 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -47,44 +48,54 @@ func (p *busyProxy) AllowSessionMoves(context.Context, string, bool) (bool, erro
 	return !p.refuses, nil
 }
 
-func (p *busyProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
-	if since := time.Since(p.eased); since < p.rests && since >= idle {
-		return 1, nil
+func (p *busyProxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	if since := time.Since(p.eased); since < p.rests {
+		return []proxysql.AttachedSession{{ID: 1, IsIdle: true, Since: since}}, nil
 	}
-	return 0, nil
+	return nil, nil
 }
 
-// wakingProxy has a session that inserted before AllowSessionMoves, rests, and then executes a
-// statement at a fixed pace. The fifth one releases its connection.
+// wakingProxy has a session that inserted before AllowSessionMoves, rests, and then executes
+// statements at a fixed pace. The fifth one releases its connection. As in ProxySQL, the clock of
+// the process list advances only with a statement, and once a second.
 type wakingProxy struct {
 	busyProxy
-	pace time.Duration
+	pace, statement time.Duration
 }
 
-func (p *wakingProxy) CountPinnedSessions(_ context.Context, _ proxysql.Hostgroups, idle time.Duration) (int, error) {
-	awake := time.Since(p.eased) - p.rests
-	if (awake < 0 && time.Since(p.eased) >= idle) || (awake >= 0 && awake < 4*p.pace && awake%p.pace >= idle) {
-		return 1, nil
+func (p *wakingProxy) released() time.Duration { return p.rests + 4*p.pace + p.statement }
+
+func (p *wakingProxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	passed := time.Since(p.eased)
+	if passed < p.rests {
+		return []proxysql.AttachedSession{{ID: 1, IsIdle: true, Since: passed.Truncate(time.Second)}}, nil
 	}
-	return 0, nil
+	isExecuting := (passed-p.rests)%p.pace < p.statement
+	if !isExecuting && passed >= p.released() {
+		return nil, nil
+	}
+	return []proxysql.AttachedSession{{ID: 1, IsIdle: !isExecuting}}, nil
 }
 
 func TestAProxyIsNotPreparedWhileASessionThatHasWokenUpKeepsItsConnection(t *testing.T) {
-	for rests := time.Duration(0); rests < 10*time.Second; rests += 330 * time.Millisecond {
-		for _, pace := range []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 90 * time.Millisecond} {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFollower()
-				f.ports.Proxy = &wakingProxy{busyProxy{rests: rests}, pace}
-				f.build()
-				began := time.Now()
-				if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
-					t.Fatal(err)
-				}
-				if took, released := time.Since(began), rests+4*pace; took < released || took > released+time.Second {
-					t.Errorf("the connection was released after %v, but the preparation took %v", released, took)
-				}
-			})
-		}
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 300 {
+		pace := time.Millisecond + time.Duration(random.Int64N(int64(400*time.Millisecond)))
+		session := &wakingProxy{pace: pace, statement: time.Duration(random.Int64N(int64(pace)))}
+		session.rests = time.Duration(random.IntN(2)) * time.Duration(random.Int64N(int64(9*time.Second)))
+		synctest.Test(t, func(t *testing.T) {
+			f := newFollower()
+			f.ports.Proxy = session
+			f.build()
+			began := time.Now()
+			if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
+				t.Fatal(err)
+			}
+			if took := time.Since(began); took < session.released() || took > session.rests+3*time.Second {
+				t.Errorf("%+v: the connection was released after %v, but the preparation took %v", session,
+					session.released(), took)
+			}
+		})
 	}
 }
 

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
@@ -23,9 +22,8 @@ type Admin interface {
 	// AllowSessionMoves lets sessions that have inserted rows change servers during a switchover. It
 	// returns false if they cannot.
 	AllowSessionMoves(ctx context.Context, cluster string, on bool) (eased bool, err error)
-	// CountPinnedSessions counts the sessions that keep a connection to the writer although they have
-	// executed nothing for the given time.
-	CountPinnedSessions(ctx context.Context, hg proxysql.Hostgroups, idle time.Duration) (int, error)
+	// AttachedSessions lists the sessions that have a connection to the writer only for a time.
+	AttachedSessions(ctx context.Context, hg proxysql.Hostgroups) ([]proxysql.AttachedSession, error)
 	// IsPoolFull reports whether the writer has no free connection in ProxySQL.
 	IsPoolFull(ctx context.Context, hg proxysql.Hostgroups) (bool, error)
 	// EndSessions ends the client sessions that hold a connection to the writer.

@@ -2,10 +2,12 @@ package proxy
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/proxysql"
 )
 
@@ -13,18 +15,12 @@ const (
 	// MaxSessionWait is how long ProxySQL keeps the connection of an idle session after an INSERT. It
 	// includes the second that ProxySQL needs to notice the end of this time.
 	MaxSessionWait = 11500 * time.Millisecond
-	// minPause is the shortest idle time between two transactions of a session. Pauses within a
-	// transaction are usually shorter.
-	minPause = 50 * time.Millisecond
-	// busyReturnTime is how long a session that is never idle for 100 ms keeps its connection: until
-	// it has executed five more statements. Until then Prepare counts every session with a
-	// connection.
-	busyReturnTime = 600 * time.Millisecond
-	// returnTime is how long a session can keep its connection after a statement that it executed
-	// since AllowSessionMoves. Later Prepare counts only sessions that have been idle for longer. The
-	// others have a long transaction, and waiting does not help.
-	returnTime = 1200 * time.Millisecond
-	// PinnedSessionsInterval is the interval at which Prepare counts the sessions after returnTime.
+	// returnTime is how long a session that works can keep its connection without a transaction: until
+	// it has executed five more statements, or ProxySQL has noticed a pause between them.
+	returnTime = 2400 * time.Millisecond
+	// The sessions are read at first after firstSessionsPoll, and then less and less often.
+	firstSessionsPoll = 10 * time.Millisecond
+	// PinnedSessionsInterval is the longest time between two such readings.
 	PinnedSessionsInterval = 200 * time.Millisecond
 	// transactionPoll is the interval at which open transactions are counted while writes are paused.
 	transactionPoll = 5 * time.Millisecond
@@ -95,42 +91,46 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 		return err
 	}
 	easedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
-	if err := p.awaitIdleSessions(ctx, hg, easedAt); err != nil {
-		return err
+	list, err := p.Admin.AttachedSessions(ctx, hg)
+	awaited := xslices.Map(list, func(s proxysql.AttachedSession) keptSession { return keptSession{last: s} })
+	for err == nil && len(awaited) > 0 && time.Since(easedAt) <= MaxSessionWait {
+		if !async.Sleep(ctx, min(firstSessionsPoll+time.Since(easedAt)/10, PinnedSessionsInterval)) {
+			return nil // ProxySQL is prepared; only the wait has ended early
+		}
+		list, err = p.Admin.AttachedSessions(ctx, hg)
+		awaited = stillKept(awaited, list, time.Now())
 	}
-	for began, before := time.Now(), 1; time.Since(easedAt) <= MaxSessionWait; {
-		least, wait := time.Duration(0), minPause
-		if passed := time.Since(began); passed >= returnTime {
-			least, wait = returnTime, PinnedSessionsInterval
-		} else if passed >= busyReturnTime {
-			least = minPause
-		}
-		if async.Sleep(ctx, wait); ctx.Err() != nil {
-			return nil //nolint:nilerr // ProxySQL is prepared; only the wait has ended early
-		}
-		stay, err := p.Admin.CountPinnedSessions(ctx, hg, least)
-		// One count misses a session that is just executing a statement.
-		if err != nil || (stay == 0 && (least > 0 || before == 0)) {
-			return err
-		}
-		before = stay
-	}
-	return nil
+	return err
 }
 
-// awaitIdleSessions returns when each pinned session has executed a statement since easedAt, or
-// after MaxSessionWait. A session still keeps its connection after that first statement, so
-// busyReturnTime and returnTime start only then.
-func (p *Local) awaitIdleSessions(ctx context.Context, hg proxysql.Hostgroups, easedAt time.Time) error {
-	for wait := minPause; ctx.Err() == nil && time.Since(easedAt) <= MaxSessionWait; async.Sleep(ctx, wait) {
-		if n, err := p.Admin.CountPinnedSessions(ctx, hg, time.Since(easedAt)); err != nil || n == 0 {
-			return err
+// keptSession is a session that has had the same connection at each reading since ProxySQL was
+// prepared. No reading shows why: an INSERT before that, a transaction, or chance.
+type keptSession struct {
+	last     proxysql.AttachedSession
+	workedAt time.Time // when it was first seen to work; zero: never
+}
+
+// stillKept returns the sessions for which waiting can still help. A session can change servers if
+// it was seen without its connection. One that has worked for returnTime has a transaction.
+func stillKept(awaited []keptSession, list []proxysql.AttachedSession, now time.Time) []keptSession {
+	byID := map[int]proxysql.AttachedSession{}
+	for _, s := range list {
+		byID[s.ID] = s
+	}
+	var left []keptSession
+	for _, k := range awaited {
+		s, isAttached := byID[k.last.ID]
+		if !isAttached || s.Connection != k.last.Connection {
+			continue
 		}
-		if time.Since(easedAt) >= returnTime {
-			wait = PinnedSessionsInterval
+		if k.workedAt.IsZero() && (!s.IsIdle || s.Since < k.last.Since) {
+			k.workedAt = now
+		}
+		if k.workedAt.IsZero() || now.Sub(k.workedAt) < returnTime {
+			left = append(left, keptSession{last: s, workedAt: k.workedAt})
 		}
 	}
-	return nil
+	return left
 }
 
 // AwaitTransactions returns when no transaction is open on the paused writer, or after the time
@@ -142,8 +142,8 @@ func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, li
 		return nil
 	}
 	for began := time.Now(); time.Since(began) < limit && ctx.Err() == nil; async.Sleep(ctx, transactionPoll) {
-		open, err := p.Admin.CountPinnedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups, 0)
-		if err != nil || open == 0 {
+		list, err := p.Admin.AttachedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups)
+		if !slices.ContainsFunc(list, func(s proxysql.AttachedSession) bool { return s.IsIdle }) {
 			return err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/proxysql"
@@ -95,8 +94,8 @@ func (p *Proxy) Fence(_ context.Context, _ string, _ proxysql.Hostgroups, hard b
 
 func (p *Proxy) AllowSessionMoves(context.Context, string, bool) (bool, error) { return true, nil }
 
-func (p *Proxy) CountPinnedSessions(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
-	return 0, nil
+func (p *Proxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	return nil, nil
 }
 
 func (p *Proxy) EndSessions(context.Context, proxysql.Hostgroups, topology.Addr) (int, error) {

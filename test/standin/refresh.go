@@ -226,8 +226,8 @@ func (a *admin) fillProcesses(ctx context.Context) error {
 	for _, s := range a.router.list() {
 		v := s.view()
 		if err := a.store.insert(ctx, "stats.stats_mysql_processlist", 0, v.id, v.user, v.schema, v.host, v.port, v.group,
-			v.localHost, v.localPort, v.serverHost, v.serverPort, v.command, v.elapsed.Milliseconds(), v.info, nil,
-			nil); err != nil {
+			v.localHost, v.localPort, v.serverHost, v.serverPort, v.command, v.elapsed.Milliseconds(), v.info,
+			v.flags, nil); err != nil {
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ type view struct {
 	serverHost            any
 	serverPort            any
 	localHost, localPort  any
-	info                  any
+	info, flags           any
 	elapsed               time.Duration
 }
 
@@ -261,7 +261,7 @@ func (s *session) view() view {
 		b = s.attached[0]
 	}
 	if b != nil {
-		v.serverHost, v.serverPort = b.server.host, b.server.port
+		v.serverHost, v.serverPort, v.flags = b.server.host, b.server.port, b.flags.Load()
 		if local := b.local.Load(); local != nil {
 			v.localHost, v.localPort = local.IP.String(), local.Port
 		}

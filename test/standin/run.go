@@ -144,6 +144,7 @@ func (s *session) finish(b *backend, r request, o outcome, set *settings) {
 func (s *session) settle(b *backend, keep bool, set *settings) {
 	b.prepared = false
 	b.token = max(0, b.token-1)
+	b.flags.Store(b.pinned.flags())
 	if keep || b.token > 0 || !b.shareable() || !set.multiplexing {
 		s.keep(b, set)
 		return

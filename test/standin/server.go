@@ -98,6 +98,7 @@ type backend struct {
 	profile profile
 	conn    *wire.Conn                  // nil until it is dialled
 	local   atomic.Pointer[net.TCPAddr] // of conn, for the process list
+	flags   atomic.Int64                // of pinned, for the process list
 
 	schema     string
 	variables  string
@@ -126,6 +127,21 @@ const (
 	pinSavepoint
 	pinRule
 )
+
+// statusFlags are the bits by which the process list shows the reasons.
+var statusFlags = map[pin]int64{
+	pinUserVariable: 0x4, pinPrepared: 0x8, pinTables: 0x10, pinTemporaryTable: 0x20, pinLock: 0x40, pinRule: 0x80,
+	pinFoundRows: 0x200, pinSavepoint: 0x800,
+}
+
+func (p pin) flags() (flags int64) {
+	for reason, flag := range statusFlags {
+		if p&reason != 0 {
+			flags |= flag
+		}
+	}
+	return flags
+}
 
 func (b *backend) inTransaction() bool { return b.status&wire.StatusInTrans != 0 }
 

@@ -430,9 +430,9 @@ func (a admin) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, hard 
 // AllowSessionMoves implements sidecar.Proxy. Sessions of the world keep no connection.
 func (a admin) AllowSessionMoves(context.Context, string, bool) (bool, error) { return false, nil }
 
-// CountPinnedSessions implements sidecar.Proxy.
-func (a admin) CountPinnedSessions(context.Context, proxysql.Hostgroups, time.Duration) (int, error) {
-	return 0, nil
+// AttachedSessions implements sidecar.Proxy.
+func (a admin) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	return nil, nil
 }
 
 // EndSessions implements sidecar.Proxy.

@@ -3586,6 +3586,8 @@ export interface components {
             clusters: {
                 [key: string]: components["schemas"]["PolicyCluster"];
             } | null;
+            /** @description Defaults are `mode` and `policy` in the file of this node. New clusters inherit them. */
+            defaults?: components["schemas"]["PolicyDefaults"];
         };
         /** @description ConfigReply describes what has changed, or what would change. */
         ConfigReply: {
@@ -3597,7 +3599,11 @@ export interface components {
         };
         /** @description ConfigRequest changes the configuration of the clusters. */
         ConfigRequest: {
-            /** @description Clusters are added or replaced. They must contain all settings, also those with default values. */
+            /**
+             * @description Clusters are added or replaced. They must contain all settings, also those with default values.
+             *     Only the mode, the durability and the wait count can be omitted: a cluster that exists keeps
+             *     them, and a new one inherits them.
+             */
             clusters?: {
                 [key: string]: components["schemas"]["PolicyCluster"];
             };
@@ -4141,6 +4147,15 @@ export interface components {
             paused?: components["schemas"]["Paused"];
             /** @description Observed is true if another tool controls the cluster, so that Remora changes nothing. */
             observed?: boolean;
+            /** @description AwaitsChecks is true if Remora observes the cluster only until it passes the checks. */
+            awaits_checks?: boolean;
+            /**
+             * @description KeepsSettings is true if Remora may set the kept settings after a restart. For an observed
+             *     cluster, it is true if `remora cluster manage` would allow that.
+             */
+            keeps_settings?: boolean;
+            /** @description AwaitsConsent is true if Remora manages the cluster, and that command would still allow it. */
+            awaits_consent?: boolean;
             /** @description Rescued lists the saved transactions, the newest last. */
             rescued?: components["schemas"]["Rescued"][];
             /** @description Properties are the tags and the other stored properties. Policy.Servers already includes them. */
@@ -4216,6 +4231,8 @@ export interface components {
             first_seen?: components["schemas"]["FirstSeen"];
             /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
             claims?: components["schemas"]["Claim"][];
+            /** @description FailedChecks are the reasons why the last attempt to manage a new cluster was refused. */
+            failed_checks?: components["schemas"]["Refusal"][];
         };
         /** @description Intent is the committed decision to change the primary of a cluster. */
         Intent: {
@@ -4453,7 +4470,10 @@ export interface components {
         };
         /** @description ManageRequest ends the observe mode of a cluster, or starts it with a release. */
         ManageRequest: {
-            /** @description Force manages a cluster although `remora doctor` reports an error. */
+            /**
+             * @description Force manages a cluster although `remora doctor` reports an error, replicas are missing, or the
+             *     reader hostgroup has other servers.
+             */
             force?: boolean;
             /** @description DryRun checks the request and changes nothing. */
             dry_run?: boolean;
@@ -4900,6 +4920,8 @@ export interface components {
             max_failover_time: string;
             /** @description PreflightInterval is the time between two preflights of a failover. */
             preflight_interval: string;
+            /** @description Exceptions are the risks that a person has accepted. */
+            exceptions?: components["schemas"]["PolicyException"][];
         };
         /** @description ClonePolicy specifies how Remora replaces all data of a server. */
         PolicyClonePolicy: {
@@ -4931,6 +4953,13 @@ export interface components {
             cross: string;
             /** @description This setting is described in docs/reference/configuration.md. */
             cross_region: string;
+        };
+        /** @description Defaults are the settings that a new cluster inherits from its fleet. */
+        PolicyDefaults: {
+            /** @description Mode indicates whether the proxies send, pause or refuse writes. */
+            mode: string;
+            /** @description This setting is described in docs/reference/configuration.md. */
+            policy: components["schemas"]["Policy"];
         };
         /** @description Detection specifies how often sidecars probe the servers, and when a server counts as dead. */
         PolicyDetection: {
@@ -4968,6 +4997,13 @@ export interface components {
             from?: string;
             /** @description To is the new value. */
             to?: string;
+        };
+        /** @description Exception accepts that one thing does not meet a condition of the promises. */
+        PolicyException: {
+            /** @description Condition is the code of the condition, such as "table_engine". */
+            condition: string;
+            /** @description Name is a shell pattern for the table, account, hostgroup, server or node that is accepted. */
+            name: string;
         };
         /** @description Heartbeat specifies how the leader measures whether the primary commits, and how far replicas lag. */
         PolicyHeartbeat: {
@@ -5204,8 +5240,6 @@ export interface components {
             at: string;
             /** @description Obstacles are the reasons why a step would fail on the server. */
             obstacles?: components["schemas"]["Refusal"][];
-            /** @description Risks are the settings with which the server can lose a write in spite of semi-sync. */
-            risks?: string[];
             /** @description GainsMostByRelaxing is true if MariaDB has one applier, and Remora may relax InnoDB's log too. */
             gains_most_by_relaxing?: boolean;
             /** @description Appliers is the number of threads that apply transactions there; 0: unknown. */
@@ -5287,6 +5321,17 @@ export interface components {
              */
             has_survived?: boolean;
         };
+        /** @description PrivilegedAccount is an account that can write in spite of read_only. */
+        PrivilegedAccount: {
+            /** @description User is the name of the account. It is PUBLIC for MariaDB's role that all accounts have. */
+            user: string;
+            /** @description Host is the host of the account. It is empty for PUBLIC. */
+            host?: string;
+            /** @description Privilege is the privilege that allows it. It is empty if a role does. */
+            privilege?: string;
+            /** @description Role is the role from which the account gets that privilege. */
+            role?: string;
+        };
         /** @description PrivilegedSession stands for the sessions of one user from one host. */
         PrivilegedSession: {
             /** @description User is the name of the account. */
@@ -5351,6 +5396,8 @@ export interface components {
             outage?: components["schemas"]["Estimate"];
             /** @description Obstacles are the reasons why a failover would not work. */
             obstacles?: components["schemas"]["Refusal"][];
+            /** @description Risks are the places where a condition of the promises is not met. They prevent no failover. */
+            risks?: components["schemas"]["Risk"][];
             /** @description Warnings name what may become an obstacle, such as a certificate that expires soon. */
             warnings?: string[];
             /**
@@ -5812,6 +5859,21 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Risk is one place where a condition of the promises is not met. */
+        Risk: {
+            /** @description Condition is the code of the condition. */
+            condition: string;
+            /** @description Server is the server that does not meet it. */
+            server?: string;
+            /** @description Node is set instead of Server for a proxy. */
+            node?: string;
+            /** @description Item is the variable, channel, table, account or hostgroup. */
+            item?: string;
+            /** @description Message describes what was found there. */
+            message: string;
+            /** @description IsAccepted is true if the policy has an exception for it. */
+            is_accepted?: boolean;
+        };
         /** @description RunningRevert is the progress of a revert. */
         RunningRevert: {
             /** @description Server is the address of the server, as host:port. */
@@ -5929,6 +5991,8 @@ export interface components {
             held?: components["schemas"]["Threads"];
             /** @description StartedIdle is true if the server has started without replication, so nobody has stopped it. */
             started_idle?: boolean;
+            /** @description UnsafeStart is set if the present run of the server began with unsafe settings. */
+            unsafe_start?: components["schemas"]["UnsafeStart"];
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword is true if the server may still use an earlier replication password. */
@@ -5965,6 +6029,35 @@ export interface components {
             server: string;
             /** @description Settings are those from before the recovery. */
             settings: components["schemas"]["ManualSettings"];
+        };
+        /** @description ServerSetup is the evidence for the conditions of the promises that no probe reads. */
+        ServerSetup: {
+            /** @description BootID is the run of the server in which it was read. */
+            boot_id?: string;
+            /** @description Variables are the values of global variables. Empty: nothing was read. */
+            variables?: {
+                [key: string]: string;
+            };
+            /** @description FromStart has the origin of each value that no statement has changed since the start. */
+            from_start?: {
+                [key: string]: string;
+            };
+            /** @description Persisted are the values that MySQL uses at its next start instead of those in the option file. */
+            persisted?: {
+                [key: string]: string;
+            };
+            /** @description UnsafeAtStart are the variables that had an unsafe value at the start, and not from SET PERSIST. */
+            unsafe_at_start?: string[];
+            /** @description MaySetFlushLog is true if Remora's account may set innodb_flush_log_at_trx_commit. */
+            may_set_flush_log?: boolean;
+            /** @description FailingOver are the channels that change their source automatically. */
+            failing_over?: string[];
+            /** @description Privileged are the accounts that read_only does not stop. */
+            privileged?: components["schemas"]["PrivilegedAccount"][];
+            /** @description OtherTables are the tables of applications that do not use InnoDB. */
+            other_tables?: components["schemas"]["TableEngine"][];
+            /** @description Unread are the codes of the conditions whose evidence is missing or incomplete. */
+            unread?: string[];
         };
         /** @description ServerStatus is a summary of one server. */
         ServerStatus: {
@@ -6057,6 +6150,8 @@ export interface components {
             cause?: components["schemas"]["Cause"];
             /** @description Preflight is the part of the test that runs at the interval of preflights. */
             preflight?: components["schemas"]["Preflight"];
+            /** @description Setup is the evidence for the conditions of the promises. */
+            setup?: components["schemas"]["ServerSetup"];
             /** @description Replication is the reason why it refuses a login of the replication account. */
             replication?: string;
             /** @description Untested is the reason why the leader could not test the replication account. */
@@ -6424,6 +6519,15 @@ export interface components {
             workers?: number;
             /** @description AckWait is true if the server was a semi-sync source. */
             ack_wait?: boolean;
+        };
+        /** @description TableEngine is a table with its storage engine. */
+        TableEngine: {
+            /** @description Database is the database of the table. */
+            database: string;
+            /** @description Table is the name of the table. */
+            table: string;
+            /** @description Engine is the name of the engine, such as MyISAM. */
+            engine: string;
         };
         /** @description TableNames is the answer to a TableQuestion. */
         TableNames: {
@@ -6884,6 +6988,11 @@ export interface components {
             /** @description IsEmpty is true if the hostgroups of an observed cluster have no servers. */
             is_empty?: boolean;
             /**
+             * @description WasManaged is true if the proxy of an observed cluster shows that Remora has routed the cluster,
+             *     and has not released it.
+             */
+            was_managed?: boolean;
+            /**
              * @description Absent is true if the node was a voter before the fleet was recovered, and has not joined
              *     since.
              */
@@ -6931,6 +7040,13 @@ export interface components {
             unused?: string[];
             /** @description Users are the users of the proxy whose default hostgroup belongs to the cluster, sorted. */
             users?: string[];
+            /** @description RuleUsers are the further users whose statements a query rule can send to the cluster, sorted. */
+            rule_users?: string[];
+            /**
+             * @description OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
+             *     those of the cluster.
+             */
+            other_hostgroups?: number[];
             /**
              * @description KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
              *     disconnects.
@@ -7532,6 +7648,13 @@ export interface components {
         };
         /** @description UndoList has at most one change of each kind, sorted by kind. */
         UndoList: components["schemas"]["Undo"][];
+        /** @description UnsafeStart records the variables with which a server has started unsafely. */
+        UnsafeStart: {
+            /** @description BootID is the run of the server. */
+            boot_id?: string;
+            /** @description Variables are the names of the variables, sorted. */
+            variables?: string[];
+        };
         /** @description UpgradeReply contains the format version before and after an upgrade. */
         UpgradeReply: {
             /** @description From is the version before the upgrade. */
@@ -7772,8 +7895,10 @@ export type Policy = components['schemas']['Policy'];
 export type PolicyClonePolicy = components['schemas']['PolicyClonePolicy'];
 export type PolicyCluster = components['schemas']['PolicyCluster'];
 export type PolicyDataCenter = components['schemas']['PolicyDataCenter'];
+export type PolicyDefaults = components['schemas']['PolicyDefaults'];
 export type PolicyDetection = components['schemas']['PolicyDetection'];
 export type PolicyDifference = components['schemas']['PolicyDifference'];
+export type PolicyException = components['schemas']['PolicyException'];
 export type PolicyHeartbeat = components['schemas']['PolicyHeartbeat'];
 export type PolicyHook = components['schemas']['PolicyHook'];
 export type PolicyHooks = components['schemas']['PolicyHooks'];
@@ -7792,6 +7917,7 @@ export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type Preflight = components['schemas']['Preflight'];
 export type Preparation = components['schemas']['Preparation'];
 export type PrimaryChange = components['schemas']['PrimaryChange'];
+export type PrivilegedAccount = components['schemas']['PrivilegedAccount'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type Progress = components['schemas']['Progress'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
@@ -7814,6 +7940,7 @@ export type Rescued = components['schemas']['Rescued'];
 export type RescuedCheck = components['schemas']['RescuedCheck'];
 export type RescuedFile = components['schemas']['RescuedFile'];
 export type ResumeRequest = components['schemas']['ResumeRequest'];
+export type Risk = components['schemas']['Risk'];
 export type RunningRevert = components['schemas']['RunningRevert'];
 export type SavedTransaction = components['schemas']['SavedTransaction'];
 export type SeenCommits = components['schemas']['SeenCommits'];
@@ -7821,6 +7948,7 @@ export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
+export type ServerSetup = components['schemas']['ServerSetup'];
 export type ServerStatus = components['schemas']['ServerStatus'];
 export type ServerTables = components['schemas']['ServerTables'];
 export type ServerTest = components['schemas']['ServerTest'];
@@ -7841,6 +7969,7 @@ export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
+export type TableEngine = components['schemas']['TableEngine'];
 export type TableNames = components['schemas']['TableNames'];
 export type Taint = components['schemas']['Taint'];
 export type Takeover = components['schemas']['Takeover'];
@@ -7884,6 +8013,7 @@ export type TopologyView = components['schemas']['TopologyView'];
 export type Trend = components['schemas']['Trend'];
 export type Undo = components['schemas']['Undo'];
 export type UndoList = components['schemas']['UndoList'];
+export type UnsafeStart = components['schemas']['UnsafeStart'];
 export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Upstream = components['schemas']['Upstream'];

@@ -91,7 +91,8 @@ func TestWhatTheReadinessSays(t *testing.T) {
 			"loss: Remora could not"},
 	} {
 		c := tt.b.Assessed()
-		if got := condition.Readiness(c, condition.Risks(c), c.Server(scene.At("c"))).Message; !regexp.MustCompile(tt.want).MatchString(got) {
+		got := condition.Readiness(c, condition.Risks(c), c.Server(scene.At("c"))).Message
+		if !regexp.MustCompile(tt.want).MatchString(got) {
 			t.Errorf("%s: %q does not match %q", name, got, tt.want)
 		}
 	}
