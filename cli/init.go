@@ -22,6 +22,7 @@ import (
 type initOptions struct {
 	setup.Place
 	address, proxyPasswordFile string
+	takesHostgroups            bool
 
 	server, user, passwordFile, ca string
 	cluster, account, accountHost  string

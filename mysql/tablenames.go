@@ -61,17 +61,17 @@ func (a *actor) listTables(ctx context.Context, condition string) ([]listedTable
 }
 
 // tableSet has names in lower case, because servers can differ in lower_case_table_names.
-type tableSet map[string]bool
+type tableSet map[string]listedTable
 
 func newTableSet(tables []listedTable) tableSet {
 	set := make(tableSet, len(tables))
 	for _, t := range tables {
-		set[strings.ToLower(t.String())] = true
+		set[strings.ToLower(t.String())] = t
 	}
 	return set
 }
 
-func (set tableSet) has(name string) bool { return set[strings.ToLower(name)] }
+func (set tableSet) has(name string) bool { return set[strings.ToLower(name)] != listedTable{} }
 
 func (set tableSet) lacks(t listedTable) bool { return !set.has(t.String()) }
 
@@ -80,7 +80,7 @@ func (set tableSet) lacks(t listedTable) bool { return !set.has(t.String()) }
 // The GTIDs of busy servers are never equal. So a table counts as missing only if the primary has
 // had it from before a GTID position until after the replica was listed beyond that position.
 func (s *Servers) FindMissingTables(ctx context.Context, q *model.TableQuestion) model.TableNames {
-	x, found := nameComparison{servers: s, TableQuestion: q}, model.TableNames{Primary: q.Primary}
+	x, found := nameComparison{servers: s, TableQuestion: q}, model.TableNames{Primary: q.Primary, Former: q.Former}
 	var tables []listedTable
 	var executed gtid.Set
 	err := x.onPrimary(ctx, func(ctx context.Context, a *actor) (err error) {
@@ -98,10 +98,13 @@ func (s *Servers) FindMissingTables(ctx context.Context, q *model.TableQuestion)
 	if err != nil {
 		return found
 	}
-	found.Servers[0].Found = xslices.Filter(q.Sought, newTableSet(tables).has)
+	x.ofPrimary, x.listedAt = newTableSet(tables), time.Now().Add(-found.Cost.D())
+	found.Servers[0].Found = xslices.Filter(q.Sought, x.ofPrimary.has)
 	tables = slices.DeleteFunc(tables, func(t listedTable) bool { // these prefixes mark files that are no tables
 		return q.Optional.Match(t.String()) || strings.HasPrefix(t.table, "#sql") || strings.Contains(t.String(), "#mysql50#")
 	})
+	found.Listed = xslices.Map(tables, listedTable.hash)
+	slices.Sort(found.Listed)
 	var running sync.WaitGroup
 	for n := range q.Replicas {
 		result := &found.Servers[n+1]
@@ -121,7 +124,9 @@ func errorText(err error) string {
 // nameComparison answers one question.
 type nameComparison struct {
 	*model.TableQuestion
-	servers *Servers
+	servers   *Servers
+	ofPrimary tableSet
+	listedAt  time.Time // not after the beginning of that listing
 }
 
 func (x nameComparison) onPrimary(ctx context.Context, read func(context.Context, *actor) error) error {
@@ -147,7 +152,8 @@ func (x nameComparison) compare(ctx context.Context, result *model.ServerTables,
 		result.Missing = append(result.Missing, t.String())
 	}
 	result.HasMore = len(missing) > model.MaxMissingTables || (len(missing) > 0 && len(suspects) > len(examined))
-	return nil
+	result.Left, err = x.findLeft(ctx, result.Server, has)
+	return err
 }
 
 // prove returns the suspects whose absence on a replica no replicated statement explains. isProved
@@ -162,13 +168,11 @@ func (x nameComparison) prove(ctx context.Context, replica topology.Addr, suspec
 	}
 	var began int
 	var executed gtid.Set
-	err = x.onPrimary(ctx, func(ctx context.Context, a *actor) error {
-		now, err := a.session.QueryOne(ctx, "SELECT UNIX_TIMESTAMP() AS now")
-		if err != nil {
+	err = x.onPrimary(ctx, func(ctx context.Context, a *actor) (err error) {
+		if began, err = a.unixTime(ctx); err != nil {
 			return err
 		}
 		// MariaDB lists a table before it has logged its creation. This query waits for that statement.
-		began = now.First().Integer("now")
 		if suspects, err = a.createdBefore(ctx, suspects, began); err == nil {
 			executed, err = a.executed(ctx)
 		}
@@ -213,6 +217,14 @@ func (x nameComparison) listAfter(ctx context.Context, replica topology.Addr, ex
 		}
 	})
 	return has, err
+}
+
+func (a *actor) unixTime(ctx context.Context) (int, error) {
+	now, err := a.session.QueryOne(ctx, "SELECT UNIX_TIMESTAMP() AS now")
+	if err != nil {
+		return 0, err
+	}
+	return now.First().Integer("now"), nil
 }
 
 func (a *actor) executed(ctx context.Context) (gtid.Set, error) {

@@ -14,7 +14,8 @@ func (c *Cluster) TableQuestion() *model.TableQuestion {
 	if c.LacksDoubts || c.Intent != nil || !c.Primary.Fresh() || c.IsRewritingHistory() {
 		return nil
 	}
-	q := &model.TableQuestion{Primary: c.PrimaryAddr, Optional: c.Policy.OptionalTables, Patience: c.Policy.Lag.Max.D()}
+	q := &model.TableQuestion{Primary: c.PrimaryAddr, Optional: c.Policy.OptionalTables, Patience: c.Policy.Lag.Max.D(),
+		Former: c.TableNames.FormerOf(c.PrimaryAddr)}
 	for _, s := range c.Servers {
 		for _, d := range s.Record.Doubts {
 			q.Sought = append(q.Sought, d.Tables...)
@@ -62,6 +63,9 @@ func (c *Cluster) updateTableDoubts(s *Server) {
 		r.Doubts = r.Doubts.With(model.Doubt{Kind: model.DoubtTablesMissing, Since: c.Snapshot.TakenAt, Other: c.PrimaryAddr,
 			Tables: t.Missing, HasMore: t.HasMore})
 	}
+	if s == c.Primary && t != nil {
+		c.noteLeftTables(s)
+	}
 	isMissing := func(name string) bool {
 		return !c.Policy.OptionalTables.Match(name) && (t == nil || !slices.Contains(t.Found, name))
 	}
@@ -75,4 +79,23 @@ func (c *Cluster) updateTableDoubts(s *Server) {
 		isComplete := len(d.Tables) == 0 && !d.HasMore
 		return d.Kind == model.DoubtTablesMissing && (isComplete || c.DescribeOwnFilters(s) != nil)
 	})
+}
+
+// noteLeftTables doubts a primary that has lost tables between their last comparison and its
+// promotion. One replica is enough as evidence.
+func (c *Cluster) noteLeftTables(s *Server) {
+	t, found := xslices.Find(c.TableNames.Servers, func(t model.ServerTables) bool { return len(t.Left) > 0 })
+	if found && !s.Record.Doubts.Has(model.DoubtTablesMissing) {
+		s.Record.Doubts = s.Record.Doubts.With(model.Doubt{Kind: model.DoubtTablesMissing, Since: c.Snapshot.TakenAt,
+			Other: t.Server, Tables: t.Left})
+	}
+}
+
+// DescribeMissingTables names the tables that a server is known to lack; nil if there are none.
+func (c *Cluster) DescribeMissingTables(s *Server) *reason.Reason {
+	d, found := xslices.Find(c.DoubtsAbout(s), func(d model.Doubt) bool { return d.Kind == model.DoubtTablesMissing })
+	if !found {
+		return nil
+	}
+	return reason.New(describeDoubt(s, &d))
 }

@@ -18,6 +18,8 @@ type TableQuestion struct {
 	Optional policy.TablePatterns
 	// Sought are the tables of earlier doubts, which the primary may lack too.
 	Sought []string
+	// Former are the tables that the primary before this one had.
+	Former TableHashes
 	// Patience is how long a replica may need to apply what the primary has at the start.
 	Patience time.Duration
 }
@@ -30,6 +32,19 @@ type TableNames struct {
 	Cost topology.Duration `json:"cost,omitempty"`
 	// Servers has an entry for the primary, and for each replica of the question.
 	Servers []ServerTables `json:"servers,omitempty"`
+	// Listed are the tables of the primary, and Former those of the question.
+	Listed, Former TableHashes `json:"-"`
+}
+
+// TableHashes are the sorted hashes of names. The leader keeps them for each cluster.
+type TableHashes []uint64
+
+// FormerOf returns the tables of the server that was the primary before this one.
+func (t *TableNames) FormerOf(primary topology.Addr) TableHashes {
+	if t.Primary == primary || t.Listed == nil {
+		return t.Former
+	}
+	return t.Listed
 }
 
 // ServerTables is what a comparison of table names has found on one server.
@@ -39,6 +54,8 @@ type ServerTables struct {
 	IsCompared bool `json:"is_compared,omitempty"`
 	// Missing are tables of the primary that it lacks, as "DATABASE.TABLE".
 	Missing []string `json:"missing,omitempty"`
+	// Left are tables of the former primary that it has, and that the primary lacks.
+	Left []string `json:"left,omitempty"`
 	// HasMore is true if further tables may be missing.
 	HasMore bool `json:"has_more,omitempty"`
 	// Found are the sought tables that it has.

@@ -95,7 +95,11 @@ func (t *tableNames) compare(ctx, waiting context.Context, q *model.TableQuestio
 		return model.TableNames{}, sample.ErrNoResult
 	}
 	defer t.running.End()
-	return t.adapters.Tables.FindMissingTables(ctx, q), nil
+	found := t.adapters.Tables.FindMissingTables(ctx, q)
+	if last := t.last(); found.Listed == nil && last.Primary == found.Primary { // the primary may be failing
+		found.Listed = last.Listed
+	}
+	return found, nil
 }
 
 // subjectOf changes when an earlier answer does not cover a question.

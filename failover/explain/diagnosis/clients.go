@@ -73,6 +73,10 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 				advice.RepairAccount.On(c.PrimaryAddr))
 		}
 	}
+	if lacks := c.DescribeMissingTables(c.Primary); lacks != nil {
+		return unknown("Clients that use these tables", phrase.Sentence("primary "+lacks.String()),
+			endDoubt(c, hit{server: c.PrimaryAddr})...)
+	}
 	if h := &c.Heartbeats; h.Primary == c.PrimaryAddr && h.LockedWrites > 0 {
 		return unknown("Clients that write to a locked table", fmt.Sprintf("A table lock is blocking %s on primary %s, and "+
 			"hardly anything else is committing.", phrase.Plural(h.LockedWrites, "write", "writes"), c.PrimaryAddr),
