@@ -1,5 +1,5 @@
 # A replica loses a database seconds before the primary fails, and is promoted.
-# Remora does not notice that.
+# Remora notices that only afterwards.
 environment: {version: mariadb, servers: 3, chain: true, fast_disks: true, server_defaults: true, dns: true, appliers: 4, delay: 30ms, nodes: 1}
 steps:
   - change-password servers for 3s remora
