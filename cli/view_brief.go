@@ -132,7 +132,8 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 	b.row(0, cell{c.Name + ":", bold}, head, joined(" · ", state, c.Next.Work, loss))
 }
 
-// actions shows the next step, and the first command after it.
+// actions shows the next step, each further one that is harmless, and the first command after them.
+// It leaves out later advice to read or to wait.
 func (b screen) actions(list []advice.Action) {
 	for n, a := range list {
 		label, look := "Do", bold
@@ -142,7 +143,8 @@ func (b screen) actions(list []advice.Action) {
 				label = "Then"
 			}
 		}
-		if n > 0 && (a.Command == "" || a.Command == list[0].Command) {
+		isRepeated := a.Command != "" && a.Command == list[0].Command
+		if n > 0 && (isRepeated || (a.Command == "" && !isHarmlessStep(a))) {
 			continue
 		}
 		if a.Cost == advice.CanLoseData {
@@ -152,10 +154,14 @@ func (b screen) actions(list []advice.Action) {
 		if a.Command != "" {
 			b.say(briefIndent+labelWidth, look, "$ %s", a.Command)
 		}
-		if n > 0 {
+		if n > 0 && a.Command != "" && !slices.ContainsFunc(list[n+1:], isHarmlessStep) {
 			return
 		}
 	}
+}
+
+func isHarmlessStep(a advice.Action) bool {
+	return a.Cost == advice.Harmless && a.Kind != advice.Read && a.Kind != advice.Wait
 }
 
 // field writes a text beside a label.
@@ -187,7 +193,7 @@ func serversInBrief(c *api.ClusterStatus) *table {
 func stateInBrief(c *api.ClusterStatus, i *api.ServerStatus) (state cell) {
 	switch {
 	case i.Reach != topology.Up:
-		state = cell{cmp.Or(map[topology.Reachability]string{topology.Down: "down", topology.Stuck: "responds with errors",
+		state = cell{cmp.Or(map[topology.Reachability]string{topology.Down: "down", topology.Stuck: "responds, but unreadable",
 			topology.Partial: "partly unreachable"}[i.Reach], "not read yet"), reachTone(i.Reach)}
 		if i.ReadingAge != nil {
 			state.text += " for " + long(i.ReadingAge.D())

@@ -241,6 +241,9 @@ func viewReadiness(p *page, r model.Readiness) {
 		look = plain
 	}
 	p.label("Failover", look, r.Message+outageWords(r))
+	for _, line := range r.Evidence {
+		p.label("", dim, phrase.Sentence(line))
+	}
 }
 
 // outageWords is the sentence that follows the readiness; empty without an estimate.

@@ -70,7 +70,10 @@ func (l *refusals) refuseUnread(servers []Server) bool {
 	before := len(*l)
 	for _, s := range servers {
 		switch {
-		case s.Denied && s.SessionsRefused == "":
+		case s.Denied && s.SessionsRefused != "":
+			l.add(&model.Refusal{Rule: "log_in", Subject: s.Addr, Remedy: phrase.Clause(verifyAdvice),
+				Message: fmt.Sprintf("Remora does not send its password to %s: %s", s.Addr, s.SessionsRefused)})
+		case s.Denied:
 			l.add(refuse.NewServerLogIn(s.Addr, s.Error))
 		case !s.read():
 			l.add(refuse.NewServerUnread(s.Addr, s.Error))

@@ -18,7 +18,8 @@ const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
 const verifyAdvice = "On every node, set `mysql.tls.mode` to `verify` and set mysql.tls.ca. Alternatively, add the " +
-	"server's public key to the mysql.public_keys file on every node. See docs/reference/privileges.md."
+	"server's public key, public_key.pem in its data directory, to the mysql.public_keys file on every node. Then run " +
+	"`remora config reload` on each. See docs/reference/privileges.md."
 
 // tlsFailure matches the errors of Go's crypto/tls and crypto/x509.
 var tlsFailure = regexp.MustCompile(`\b(tls|x509): `)

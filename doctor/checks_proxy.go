@@ -21,7 +21,7 @@ import (
 func Variables() []string {
 	return []string{
 		varHold, varConnectRetries, varQueryRetries, varInsertDelay, varVersion, varKills, varSync, varMonitor,
-		varShunned, varAdmin, varAdminPgSQL,
+		varShunned, varAdmin, varAdminPgSQL, varClients,
 	}
 }
 
@@ -35,6 +35,7 @@ const (
 	varSync           = "admin-cluster_mysql_servers_diffs_before_sync"
 	varMonitor        = "mysql-monitor_enabled"
 	varShunned        = "mysql-shun_recovery_time_sec"
+	varClients        = "mysql-max_connections"
 	varAdmin          = "admin-mysql_ifaces"
 	varAdminPgSQL     = "admin-pgsql_ifaces" // since ProxySQL 3.0
 )
@@ -249,6 +250,14 @@ var proxyChecks = []Check{
 				}
 			}
 		}),
+	},
+	{
+		Name: "proxy_pools",
+		look: comparePools,
+	},
+	{
+		Name: "proxy_open_files",
+		look: proxies(compareOpenFiles),
 	},
 	{
 		Name: "proxy_users",

@@ -235,6 +235,10 @@ type Proxy struct {
 	Peers          int                     `json:"peers,omitempty"`   // rows of proxysql_servers
 	Groups         map[int]int             `json:"groups,omitempty"`  // servers by hostgroup, in runtime
 	Servers        map[topology.Addr][]int `json:"servers,omitempty"` // the hostgroups that use each server
+	// Pools has the highest max_connections of a server in each hostgroup.
+	Pools map[int]int `json:"pools,omitempty"`
+	// OpenFiles is the limit of the process for open files; 0: unknown.
+	OpenFiles int `json:"open_files,omitempty"`
 	// Online is max_num_online_servers by hostgroup, in runtime. Nil: this version of ProxySQL does
 	// not have it.
 	Online map[int]int `json:"online"`

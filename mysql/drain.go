@@ -30,10 +30,13 @@ const (
 // It starts stopped SQL threads while the IO thread still runs; [dialect.Dialect.KeepRelayLog]
 // describes what happens if both are stopped. If the SQL thread stopped with an error, see
 // [actor.applyFailed]. It waits only for the default channel if others have failed.
-func (a *actor) applyRelayLog(ctx context.Context, _ model.Step) error {
+func (a *actor) applyRelayLog(ctx context.Context, step model.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
+	}
+	if step.Retry != model.NoRetry {
+		return a.retryApplier(ctx, r, step.Retry)
 	}
 	if c := r.DefaultChannel(); c != nil {
 		if err := a.announceStop(c); err != nil {

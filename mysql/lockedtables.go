@@ -3,9 +3,11 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
@@ -49,11 +51,15 @@ func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 	}), nil
 }
 
-// hasLockedTable reports whether a lock on a table makes writes wait. It writes nothing, and gives
+// hasLockedTable reports whether a session's lock on a table makes writes wait. It writes nothing, and gives
 // up after a moment.
 func (a *actor) hasLockedTable(ctx context.Context) bool {
 	used, err := readTablesInUse(ctx, a.session)
 	if err != nil || len(used) == 0 {
+		return false
+	}
+	list, err := a.processes(ctx, a.session)
+	if used = withoutTablesOfAppliers(used, list); err != nil || len(used) == 0 {
 		return false
 	}
 	test := []string{"SET SESSION lock_wait_timeout=1"}
@@ -73,4 +79,25 @@ func (a *actor) hasLockedTable(ctx context.Context) bool {
 
 func tableName(table sqltext.Row) string {
 	return sqltext.QuoteName(table["Database"]) + "." + sqltext.QuoteName(table["Table"])
+}
+
+// withoutTablesOfAppliers leaves out the tables whose lock replication explains: all if no other
+// session exists, and otherwise those that a replicated statement is changing.
+func withoutTablesOfAppliers(used, processes sqltext.Result) sqltext.Result {
+	working := xslices.Filter(processes, func(line sqltext.Row) bool { return isApplier(line) && !waitsForLock(line) })
+	if len(applicationSessions(processes, nil)) <= 1 { // that is the session of this test
+		return nil
+	}
+	return xslices.Filter(used, func(table sqltext.Row) bool {
+		return !slices.ContainsFunc(working, func(line sqltext.Row) bool {
+			return strings.HasPrefix(table["Table"], "#sql") || namesTable(line["Info"], table["Table"])
+		})
+	})
+}
+
+// namesTable reports whether a statement contains a name as a whole word.
+func namesTable(statement, table string) bool {
+	isBetweenNames := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '$' }
+	return strings.Contains(statement, sqltext.QuoteName(table)) ||
+		slices.Contains(strings.FieldsFunc(statement, isBetweenNames), table)
 }

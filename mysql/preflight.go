@@ -30,7 +30,9 @@ type password struct {
 	expires time.Time // zero: never
 	// isLimited is true if the server locks the account after some wrong passwords.
 	isLimited bool
-	version   string // changes with the account
+	// isRationed is true if the server allows it only some logins or queries in an hour.
+	isRationed bool
+	version    string // changes with the account
 }
 
 // passwords reads those of Remora's accounts; nil without the privilege.
@@ -39,7 +41,7 @@ func (a *actor) passwords(ctx context.Context) (list []password) {
 	rows, _ := a.session.QueryOne(ctx, fmt.Sprintf(a.session.Dialect.Texts().Passwords, users))
 	for _, row := range rows {
 		p := password{user: strings.Clone(row["name"]), isLimited: row.Integer("most") > 0,
-			version: strings.Clone(row["version"])}
+			isRationed: row.Integer("hourly") > 0, version: strings.Clone(row["version"])}
 		if at := row.Integer("expires"); at > 0 {
 			p.expires = time.Unix(int64(at), 0).UTC()
 		}
@@ -54,25 +56,28 @@ type accountRefusal struct {
 	refused, untested string
 }
 
-// testReplicationAccount is [actor.replicationLogIn] that does not get the account locked. If the
-// server limits wrong passwords, only the leader tries it, and only once for each password and
-// version of the account.
+// testReplicationAccount is [actor.replicationLogIn] that neither gets the account locked nor uses up
+// its logins. If the server limits it, only the leader tries it, and only once for each password
+// and version of the account.
 func (a *actor) testReplicationAccount(ctx context.Context, passwords []password, mayFail bool) (refused,
 	untested string) {
-	own := xslices.Filter(passwords, func(p password) bool { return p.user == a.cfg.ReplicationUser && p.isLimited })
+	own := xslices.Filter(passwords, func(p password) bool {
+		return p.user == a.cfg.ReplicationUser && (p.isLimited || p.isRationed)
+	})
 	if len(own) == 0 {
 		refused, untested, _ = a.replicationLogIn(ctx)
 		return refused, untested
 	}
 	if !mayFail {
-		return "", "the server limits wrong passwords, so only the leader tests the account"
+		return "", "the server limits the logins, so only the leader tests the account"
 	}
 	tried := sha256.Sum256(fmt.Append(nil, a.cfg.ReplicationPassword, own))
 	if last, ok := a.refusals.Load(a.addr); ok && last.(accountRefusal).tried == tried {
 		return last.(accountRefusal).refused, last.(accountRefusal).untested
 	}
 	refused, untested, isWrongPassword := a.replicationLogIn(ctx)
-	if isWrongPassword {
+	hasLoggedIn := refused+untested == ""
+	if isWrongPassword || (hasLoggedIn && slices.ContainsFunc(own, func(p password) bool { return p.isRationed })) {
 		a.refusals.Store(a.addr, accountRefusal{tried, refused, untested})
 	}
 	return refused, untested
@@ -97,6 +102,11 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 		if lacks := accounts.ParseGrants(grants).Lacking(accounts.BasicPrivileges(r)); len(lacks) > 0 {
 			obstacle(refuse.LacksPrivileges(a.addr, phrase.List(lacks)))
 		}
+	}
+	if err := session.CheckAccount(r.IsMariaDB(), a.cfg.ReplicationUser, a.cfg.ReplicationPassword); err != nil {
+		obstacle(&model.Refusal{Rule: "preflight", Subject: a.addr,
+			Message: fmt.Sprintf("Remora cannot give %s its replication account: %v", a.addr, err),
+			Remedy:  "give the account a shorter value, write it into the configuration, and run `remora config reload` on each node"})
 	}
 	c := r.DefaultChannel()
 	if _, err := a.startStatement(ctx, r, ""); err != nil && c != nil {

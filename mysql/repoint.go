@@ -233,7 +233,7 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 		p.Delay = new(step.Delay.D())
 	}
 	var err error
-	p.User, p.Password, err = a.sourceAccount(c)
+	p.User, p.Password, err = a.sourceAccount(r, step)
 	if err != nil {
 		return err
 	}
@@ -317,12 +317,18 @@ func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks diale
 
 // sourceAccount returns the account for the source. An empty user means that the server keeps its
 // account.
-func (a *actor) sourceAccount(c *dialect.Channel) (user, password string, err error) {
+func (a *actor) sourceAccount(r *dialect.Reading, step model.Step) (user, password string, err error) {
+	c := r.DefaultChannel()
 	keeps := c != nil && c.User != ""
+	tooLong := session.CheckAccount(r.IsMariaDB(), a.cfg.ReplicationUser, a.cfg.ReplicationPassword)
 	switch {
 	case a.cfg.ReplicationUser == "" && !keeps:
 		return "", "", a.finalError("set mysql.replication_user",
 			"no replication user is configured on the server or in Remora")
+	case tooLong != nil && (step.NewPassword || !keeps):
+		return "", "", a.finalError("shorten it", "%v", tooLong)
+	case tooLong != nil: // the stored account may still work, and writes may wait for it
+		a.log.Warn("replication account not set", "error", tooLong)
 	case a.mayReceivePasswords():
 		return a.cfg.ReplicationUser, a.cfg.ReplicationPassword, nil
 	case !keeps:

@@ -52,8 +52,9 @@ type Admin struct {
 	unrestored    []statement     // see restoreMonitored
 	cluster       clustering
 	experience    experience
-	checked       time.Time       // when cluster and variables were last read
-	ruleChecked   time.Time       // when the query rules were last checked
+	checked       time.Time // when cluster and variables were last read
+	ruleChecked   time.Time // when the query rules were last checked
+	testedLogin   testedLogin
 	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
 	usesInsertIDs bool            // an application has used LAST_INSERT_ID() in a later statement
 
@@ -134,10 +135,7 @@ func (a *Admin) connect(ctx context.Context) error {
 func (a *Admin) dial(ctx context.Context) (*client.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
-	user, password := a.cfg.User, a.cfg.Password
-	if a.cfg.LatestLogin != nil {
-		user, password = a.cfg.LatestLogin()
-	}
+	user, password := a.login()
 	// ProxySQL knows the password of its admin in clear text, so the response to a challenge is
 	// sufficient.
 	return client.Connect(ctx, user, login.Options{Server: a.cfg.Addr, Password: password, TLS: a.cfg.TLS,

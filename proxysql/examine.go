@@ -20,7 +20,7 @@ func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 		return doctor.Proxy{Error: topology.ErrorText(err), LoginError: denied(err)}
 	}
 	defer end()
-	p := doctor.Proxy{Version: a.version, LoginError: a.LoginRefused(ctx)}
+	p := doctor.Proxy{Version: a.version, LoginError: a.loginRefused(ctx)}
 	for _, look := range []func(context.Context, *doctor.Proxy) error{a.examineVariables, a.examineTables, a.examineUsers,
 		a.examineRules, a.examinePasswords} {
 		if err := look(ctx, &p); err != nil {
@@ -36,21 +36,6 @@ func denied(err error) string {
 		return err.Error()
 	}
 	return ""
-}
-
-// LoginRefused returns the reason why ProxySQL refuses a new session; empty: it does not, or does
-// not answer.
-func (a *Admin) LoginRefused(ctx context.Context) string { return denied(a.logIn(ctx)) }
-
-// logIn tries the password on a connection of its own.
-func (a *Admin) logIn(ctx context.Context) error {
-	fresh := New(a.cfg, nil, nil)
-	defer fresh.Close()
-	end, err := fresh.begin(ctx)
-	if err == nil {
-		end()
-	}
-	return err
 }
 
 func (a *Admin) examineVariables(ctx context.Context, p *doctor.Proxy) (err error) {
@@ -97,6 +82,10 @@ func (a *Admin) examineTables(ctx context.Context, p *doctor.Proxy) error {
 	var err error
 	p.Groups, err = a.byGroup(ctx,
 		"SELECT hostgroup_id, COUNT(*) FROM runtime_mysql_servers GROUP BY hostgroup_id")
+	if err != nil {
+		return err
+	}
+	p.Pools, err = a.byGroup(ctx, "SELECT hostgroup_id, MAX(max_connections) FROM runtime_mysql_servers GROUP BY hostgroup_id")
 	if err != nil {
 		return err
 	}

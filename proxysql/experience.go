@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -45,8 +46,39 @@ type counters struct {
 // usage is what ProxySQL has experienced with a server.
 type usage struct {
 	counters
-	since, last time.Time // the first and the last reading with failures; zero: it works
-	isNew       bool      // it has just joined the hostgroup, so there is no reading to compare with
+	since, last time.Time // the first and the last reading of the present failure; zero: it works
+	failedAt    time.Time // the last reading with an error, also after the end of a failure
+	// mixed counts the readings with both errors and queries, until there is no error for failureLasts.
+	mixed int
+	isNew bool // it has just joined the hostgroup, so there is no reading to compare with
+}
+
+// isIntermittent reports whether errors and queries alternate. The beginning and the end of a single
+// failure can each have both.
+func (u *usage) isIntermittent() bool { return u.mixed >= 3 }
+
+// after returns the usage after a reading. A success ends a single failure, but not one that keeps
+// coming back.
+func (u usage) after(now time.Time, c counters, isGroupUsed bool) usage {
+	if now.Sub(u.failedAt) > failureLasts {
+		u = usage{counters: u.counters}
+	}
+	hasQueries := c.queries > u.queries
+	hasErrors := c.isLagged || c.connectErrors > u.connectErrors || (c.isShunned && isGroupUsed && !hasQueries)
+	if hasErrors && hasQueries && !c.isLagged {
+		u.mixed++
+	}
+	switch {
+	case hasErrors && (!hasQueries || c.isLagged || u.isIntermittent()):
+		u.since, u.last = cmp.Or(u.since, now), now
+	case u.isLagged, hasQueries && !u.isIntermittent():
+		u.since, u.last = time.Time{}, time.Time{}
+	}
+	if hasErrors {
+		u.failedAt = now
+	}
+	u.counters, u.isNew = c, false
+	return u
 }
 
 // experience compares consecutive statistics to find the servers that fail for clients. A status
@@ -69,22 +101,10 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 	}
 	next := make(map[poolKey]usage, len(reading))
 	for key, c := range reading {
-		u, isKnown := e.of[key]
-		queries := c.queries - u.queries
-		cannotConnect := c.connectErrors > u.connectErrors || (c.isShunned && isUsed[key.hostgroup])
-		isUnusable := c.isLagged || (queries <= 0 && cannotConnect)
-		if isKnown {
-			if isUnusable {
-				u.last = now
-				if u.since.IsZero() {
-					u.since = now
-				}
-			} else if queries > 0 || u.isLagged || now.Sub(u.last) > failureLasts {
-				u = usage{}
-			}
+		next[key] = usage{counters: c, isNew: true}
+		if u, isKnown := e.of[key]; isKnown {
+			next[key] = u.after(now, c, isUsed[key.hostgroup])
 		}
-		u.counters, u.isNew = c, !isKnown
-		next[key] = u
 	}
 	e.of, e.at = next, now
 }
@@ -103,9 +123,9 @@ func (e *experience) interval() time.Duration {
 // failures returns the servers of a route that fail in its hostgroups.
 func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topology.ServerFailure) {
 	add := func(hostgroup int, a topology.Addr) {
-		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor {
+		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor || u.isIntermittent() {
 			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
-				Lagged: u.isLagged})
+				Lagged: u.isLagged, IsIntermittent: u.isIntermittent()})
 		}
 	}
 	add(hg.Writer, route.Writer)

@@ -2,12 +2,14 @@ package sidecar
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/proxysql"
@@ -89,7 +91,7 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 		next = nil
 		for _, s := range found {
 			all = append(all, LoginCheck{Cluster: name, Server: s.Addr, Refused: s.SessionsRefused, Error: s.Error,
-				Denied: s.Denied, Unsupported: whyUnsupported(s)})
+				Denied: s.Denied, Unsupported: whyUnsupported(s, c.MySQL.For(c.Clusters[name].Account))})
 			for _, a := range reportedBy(s.State) {
 				if !known[a] && !slices.Contains(next, a) && c.Discovery.Allows(a) && !policy.Server(a).Ignore {
 					next = append(next, a)
@@ -100,11 +102,34 @@ func checkCluster(ctx context.Context, c *config.Config, name string, servers le
 	return all
 }
 
-func whyUnsupported(s doctor.Server) string {
-	if s.State == nil || s.State.Group == "" {
+func whyUnsupported(s doctor.Server, accounts *config.MySQL) string {
+	if s.State == nil {
 		return ""
 	}
-	return model.RefuseGroupMember(s.Addr, s.State.Group).String()
+	if s.State.Group != "" {
+		return model.RefuseGroupMember(s.Addr, s.State.Group).String()
+	}
+	if err := accounts.CheckReplicationAccount(s.State.Flavor == string(gtid.MariaDB)); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// checkAccounts returns an error if a server that this node has read would refuse the replication
+// account of a new file.
+func (s *Sidecar) checkAccounts(next *config.Config) error {
+	checked := map[string]bool{}
+	for name, cluster := range s.Specs().Clusters {
+		isMySQL := func(v topology.View) bool { return v.State != nil && v.State.Flavor != string(gtid.MariaDB) }
+		if checked[cluster.Account] || !slices.ContainsFunc(s.observer.Views(s.observer.Servers(name)), isMySQL) {
+			continue
+		}
+		checked[cluster.Account] = true
+		if err := next.MySQL.For(cluster.Account).CheckReplicationAccount(false); err != nil {
+			return fmt.Errorf("cluster %s: %w", name, err)
+		}
+	}
+	return nil
 }
 
 // reportedBy returns the sources and replicas that a server reports.

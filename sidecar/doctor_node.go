@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/process"
 	"github.com/remora-ha/remora/raft/consensus"
 )
 
@@ -41,6 +42,7 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 				p.Error += ". This node has never reached its ProxySQL at " + s.cfg.ProxySQL.Admin +
 					"; check proxysql.admin"
 			}
+			p.OpenFiles = process.OpenFilesLimit("proxysql")
 			n.Proxy = &p
 		})
 	}

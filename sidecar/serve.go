@@ -135,6 +135,9 @@ func (s *Sidecar) applyFile(next *config.Config, passwords *logins) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkAccounts(next); err != nil {
+		return err
+	}
 	settings, err := next.Access()
 	if err != nil {
 		return err

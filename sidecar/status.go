@@ -300,6 +300,9 @@ func serverStatus(inst topology.Server, route topology.Route, now time.Time) api
 	is := api.ServerStatus{
 		Addr: inst.Addr, Reach: inst.Reach, Role: "unknown", Observers: watchersOf(inst.Views, now),
 	}
+	if inst.AcceptsLogins() {
+		is.Reach = topology.Stuck
+	}
 	if inst.Addr == route.Writer {
 		is.Role = "primary"
 	}

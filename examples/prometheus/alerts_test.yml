@@ -22,6 +22,28 @@ tests:
               description: "`remora status main` shows the cause, and whether you have to act."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
+  - name: an observed cluster and a primary in a downtime page nobody
+    interval: 10s
+    input_series:
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="watched", possible="unknown"}
+        values: 1x20
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="watched", possible="partly"}
+        values: 1x20
+      - series: remora_cluster_observed{job="remora", instance="n1", cluster="watched"}
+        values: 1x3 stale
+      - series: remora_cluster_observed{job="remora", instance="n2", cluster="watched"}
+        values: _x3 1x20
+      - series: remora_raft_is_leader{job="remora", instance="n1"}
+        values: 0x20
+      - series: remora_cluster_writes{job="remora", instance="n1", cluster="serviced", possible="no"}
+        values: 1x20
+      - series: remora_cluster_primary_downtime{job="remora", instance="n1", cluster="serviced"}
+        values: 1x20
+    alert_rule_test:
+      - {eval_time: 3m, alertname: RemoraWritesBlocked}
+      - {eval_time: 3m, alertname: RemoraWritesPartlyBlocked}
+      - {eval_time: 3m, alertname: RemoraNoLeader}
+
   - name: some clients cannot write
     interval: 10s
     input_series:

@@ -97,6 +97,11 @@ func (c *Cluster) updateDoubts() {
 
 // noteApplier records the signs that a single reading of a channel from the cluster shows.
 func (c *Cluster) noteApplier(s *Server) {
+	if c.hasPassedByRetry(s) && !s.Record.Doubts.Has(model.DoubtSkipCounter) {
+		s.Record.Doubts = s.Record.Doubts.Without(func(d model.Doubt) bool {
+			return d.Kind == model.DoubtDataError && isUnknownError(d.Errno)
+		})
+	}
 	for _, x := range s.Channels {
 		if c.Server(x.Source) == nil {
 			continue

@@ -128,10 +128,28 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 			Message: say.LossOfUnreadPrimary(in.From)}
 	case !from.Fresh():
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
-			Within:  topology.Duration(cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt).Sub(from.ReadAt)),
+			Within:  topology.Duration(c.writesEndedAt(in).Sub(from.ReadAt)),
 			Message: say.LossSinceLastSeen(in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
 	return c.lossByRestart(from, in)
+}
+
+// writesEndedAt returns when the last proxy stopped sending writes to the old primary. If one has not
+// reported that, or if there is none, clients may have reached it until the new route.
+func (c *Cluster) writesEndedAt(in *model.Intent) time.Time {
+	routed, fenced := cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt), in.At
+	for _, p := range c.Snapshot.Proxies {
+		if !p.WritesHeldAt.After(in.At) && !p.RoutesNothing() {
+			return routed
+		}
+		if p.WritesHeldAt.After(fenced) {
+			fenced = p.WritesHeldAt
+		}
+	}
+	if !fenced.After(in.At) || !fenced.After(c.Server(in.From).ReadAt) {
+		return routed
+	}
+	return fenced
 }
 
 // lossByRestart describes the commits that the old primary may have lost in a restart. It returns

@@ -186,6 +186,9 @@ func (c *Cluster) SidecarsCutOff(s *Server) []string {
 // WhyUnreadable returns the reason why there is no recent reading of a server, with the server's
 // error if it responds.
 func (c *Cluster) WhyUnreadable(a topology.Addr) string {
+	if c.Server(a).AcceptsLogins() {
+		return "it accepts logins, but its status query does not end"
+	}
 	if s := c.Server(a); s != nil && s.Reach == topology.Stuck {
 		if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Alive() && v.Error != "" }); ok {
 			return v.Error

@@ -26,7 +26,8 @@ type replicationError struct {
 }
 
 // ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
-// of MySQL's error log, which the replication threads use since 8.0. Other errors need an operator.
+// of MySQL's error log, which the replication threads use since 8.0. For other errors of an applier,
+// see [Server.StoppedAtUnknownError].
 var ReplicationErrors = map[int]replicationError{
 	// The network or the source was not available.
 	1040: {startIt, "too many connections on the source"},
@@ -129,7 +130,7 @@ type Stop struct {
 	replicationError
 }
 
-// NewStop finds the description of an error. An unknown error needs an operator.
+// NewStop finds the description of an error. An unknown one has the remedy [ByHand].
 func NewStop(number int, text string) Stop {
 	known := ReplicationErrors[number]
 	if known.Remedy == AwaitIt {

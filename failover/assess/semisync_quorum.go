@@ -3,6 +3,7 @@ package assess
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
@@ -31,8 +32,11 @@ func (c *Cluster) isListed(s *Server) bool {
 // another replica that says so itself.
 func (c *Cluster) isAbsent(s *Server) bool {
 	ref := c.primaryReading()
-	if ref == nil || c.isListed(s) {
+	if ref == nil {
 		return false
+	}
+	if c.isListed(s) {
+		return c.areAllClientsOthers(s)
 	}
 	isUnknown := func(a topology.Addr) bool { return c.Server(c.Resolve(a)) == nil }
 	if len(ref.Replicas) >= ref.SemiSync.Clients && !slices.ContainsFunc(ref.Replicas, isUnknown) {
@@ -41,6 +45,25 @@ func (c *Cluster) isAbsent(s *Server) bool {
 	return ref.SemiSync.Clients <= len(xslices.Filter(c.DirectReplicas, func(o *Server) bool {
 		return o != s && o.Receives(c.PrimaryAddr) && o.state.SemiSync.ReplicaActive
 	}))
+}
+
+// areAllClientsOthers reports whether the count of semi-sync clients leaves no room for a listed
+// replica, and no reading of that replica contradicts this. Strangers are counted in the same way.
+func (c *Cluster) areAllClientsOthers(s *Server) bool {
+	if s.WasRead() && s.state.UsesSemiSync() {
+		return false
+	}
+	clients := xslices.Filter(c.Servers, func(o *Server) bool {
+		if o == s || !o.WasRead() || !c.isListed(o) {
+			return false
+		}
+		if o.Receives(c.PrimaryAddr) {
+			return o.state.SemiSync.ReplicaActive
+		}
+		acks := c.Records.Of(o.Addr).Acks // the primary may have died since
+		return !c.Primary.Fresh() && acks.May && acks.Until == nil
+	})
+	return c.primaryReading().SemiSync.Clients <= len(clients)
 }
 
 // primaryBound returns what replicas can have acknowledged until the last reading of the primary.
@@ -114,7 +137,7 @@ func (c *Cluster) acceptBootID(s *Server, r *model.Record) bool {
 	case !a.May && (c.isAbsent(s) || isIndirect || c.Policy.Durability != policy.SemiSync):
 	case ref != nil && st.RestartGap > 0 && st.FormerBootID == r.BootID &&
 		s.ReadAt.Add(-st.RestartGap.D()).After(c.Primary.ReadAt): // it was read while idle, so Lost is complete
-	case ref != nil && c.Primary.ReadAt.After(s.ReadAt.Add(-st.ObservedUptime.D())):
+	case ref != nil && c.Primary.ReadAt.After(s.ReadAt.Add(-s.provenUptime(r))):
 		a.May, a.Discarded = true, c.primaryBound()
 	case a.Until != nil && c.isAbsent(s) && c.canBound(s): // without Until, it may have connected later
 		a.Discarded = c.primaryBound()
@@ -123,6 +146,16 @@ func (c *Cluster) acceptBootID(s *Server, r *model.Record) bool {
 	}
 	r.BootID = st.BootID()
 	return true
+}
+
+// provenUptime returns for how long a server has run at least. Only at its first reading does the
+// server's own count decide, which depends on its clock.
+func (s *Server) provenUptime(r *model.Record) time.Duration {
+	const rounding = 2 * time.Second
+	if r.BootID == "" {
+		return max(s.state.ObservedUptime.D(), s.state.Uptime.D()-rounding)
+	}
+	return s.state.ObservedUptime.D()
 }
 
 // updatedBound replaces a bound that could never be reached: the commits in flight have ended, or

@@ -300,6 +300,17 @@ func (s *Server) ReplacedView() *topology.View {
 	return nil
 }
 
+// AcceptsLogins is [topology.Server.AcceptsLogins]. It accepts nil.
+func (s *Server) AcceptsLogins() bool {
+	return s != nil && (&topology.Server{Reach: s.Reach, Views: s.Views}).AcceptsLogins()
+}
+
+// IsShownDown reports whether Remora may tell a person that a server is down: most sidecars cannot
+// reach it, and nothing answers at its address. It accepts nil.
+func (s *Server) IsShownDown() bool {
+	return s != nil && s.Reach == topology.Down && !s.AcceptsLogins() && s.ReplacedView() == nil
+}
+
 // HasEnded reports whether the host of the server refuses connections, so that its process has
 // ended.
 func (s *Server) HasEnded() bool {

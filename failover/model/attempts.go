@@ -165,5 +165,6 @@ func (t *Attempt) Failed() bool { return t != nil && t.Error != "" }
 // durable, and release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
-	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || s.BlocksWrites || disablesSemiSync
+	blocksWrites := s.BlocksWrites && s.Retry == NoRetry
+	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || blocksWrites || disablesSemiSync
 }

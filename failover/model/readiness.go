@@ -34,6 +34,8 @@ type Readiness struct {
 	Outage Estimate `json:"outage,omitzero"`
 	// Obstacles are the reasons why a failover would not work.
 	Obstacles []Refusal `json:"obstacles,omitempty"`
+	// Evidence describes for each server and proxy on which a ready failover relies what was shown.
+	Evidence []string `json:"evidence,omitempty"`
 	// Risks are the places where a condition of the promises is not met. They prevent no failover.
 	Risks []Risk `json:"risks,omitempty"`
 	// Warnings name what may become an obstacle, such as a certificate that expires soon.

@@ -66,6 +66,8 @@ type Step struct {
 	// OnlyWaits is true if the step waits for something that others must change. Its success does not
 	// advance the plan.
 	OnlyWaits bool `json:"only_waits,omitempty"`
+	// Retry makes ApplyRelayLog start an applier that has failed, and leave the receiver as it is.
+	Retry Retry `json:"-"`
 	// EndsWithFailover is true if an operator can end the wait with a forced failover.
 	EndsWithFailover bool `json:"-"`
 	// BlocksWrites is true if writes wait for Target, which becomes the primary or has to acknowledge
@@ -154,6 +156,8 @@ func (s Step) Key() StepKey {
 	switch {
 	case s.Reconnect: // it must not use up the attempts of a start
 		key.Source, key.Variant = s.Source, reconnect
+	case s.Retry != NoRetry:
+		key.Variant = retry
 	case s.Kind == FenceProxies:
 		key.Variant = string(s.Mode)
 	case s.Kind == SetSemiSync:
@@ -169,6 +173,9 @@ func (k StepKey) String() string {
 	name := cmp.Or(k.Kind.Info().Name, string(k.Kind)+" TARGET") // the history can have steps of other releases
 	if k.Variant == reconnect {
 		name = "reconnect TARGET to SOURCE"
+	}
+	if k.IsRetry() {
+		name = "start the failed applier on TARGET again"
 	}
 	return strings.NewReplacer("TARGET", string(k.Target), "SOURCE", string(k.Source), "VARIANT", k.Variant).Replace(name)
 }

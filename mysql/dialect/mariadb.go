@@ -31,8 +31,9 @@ var mariadbTexts = Texts{
 		" CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & (1 << 33) UNION SELECT m.User, m.Host, m.Role" +
 		" FROM mysql.roles_mapping m JOIN holder h ON m.Role = h.User AND h.Host = '') SELECT * FROM holder) a" +
 		" WHERE Host <> '' OR User = 'PUBLIC'",
-	Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version," +
+	Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version, hourly," +
 		" IF(@@max_password_errors < 4294967295, @@max_password_errors, 0) AS most FROM (SELECT User AS name," +
+		" IFNULL(JSON_VALUE(Priv, '$.max_connections'), 0) + IFNULL(JSON_VALUE(Priv, '$.max_questions'), 0) AS hourly," +
 		" MD5(Priv) AS version, CAST(JSON_VALUE(Priv, '$.password_last_changed') AS SIGNED) AS changed," +
 		" IFNULL(NULLIF(CAST(JSON_VALUE(Priv, '$.password_lifetime') AS SIGNED), -1), @@default_password_lifetime) AS days" +
 		" FROM mysql.global_priv WHERE User IN (%s)) a",

@@ -43,6 +43,7 @@ type Prober struct {
 	lasting     lasting
 	lastLag     topology.LagMemory
 	oversizedAt time.Time
+	loggedInAt  time.Time
 }
 
 // deniedRetry is when a connection that may not read everything is replaced: the account may have
@@ -141,6 +142,8 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 			p.state, p.stateAt = r.State, v.At
 		}
 		v.Error = p.session.Missing()
+	case v.Reach == topology.TimedOut && p.failures > 0 && !p.loggedInAt.Before(start):
+		v.AcceptsLogin, v.Error = true, "it accepts logins, but its status query does not end"
 	case v.Cause == topology.CauseTimeout && errors.Is(err, context.DeadlineExceeded):
 		v.Error = fmt.Sprintf("no response within %v", v.Took.D().Round(time.Millisecond))
 	default:
@@ -186,7 +189,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 		return nil, err
 	}
 	s.Opened, s.Rare = p.now(), map[string]sqltext.Result{}
-	p.session = s
+	p.session, p.loggedInAt = s, s.Opened
 	s.OnEnd(p.onBreak)
 	if r, err = s.Read(ctx); err != nil {
 		p.drop()

@@ -161,6 +161,13 @@ func (c *MySQL) For(account string) *MySQL {
 	return &own
 }
 
+// CheckReplicationAccount returns an error if the replicas of a flavor would refuse the account.
+// The file does not name the flavor, so its validation uses the higher limits of MariaDB.
+func (c *MySQL) CheckReplicationAccount(isMariaDB bool) error {
+	password, _ := c.ReplicationPassword.Read() // the validation reports this error
+	return session.CheckAccount(isMariaDB, c.ReplicationUser, password)
+}
+
 // Adapter returns the configuration of package mysql for one cluster. lists is [Config.Lists].
 func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*session.Config, error) {
 	password, err := c.Password.Read()

@@ -191,8 +191,14 @@ func (c *Config) validateSecrets(report reportFunc) {
 			report(s.path, "%v", err)
 		}
 	}
+	if err := c.MySQL.CheckReplicationAccount(true); err != nil {
+		report("mysql", "%v", err)
+	}
 	for _, name := range slices.Sorted(maps.Keys(c.MySQL.Accounts)) {
 		at, a := "mysql.accounts."+name, c.MySQL.Accounts[name]
+		if err := c.MySQL.For(name).CheckReplicationAccount(true); err != nil {
+			report(at, "%v", err)
+		}
 		if a.User == "" && a.ReplicationUser == "" {
 			report(at, "the account requires `user`, or for an upstream `replication_user`")
 		}

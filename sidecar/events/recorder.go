@@ -203,7 +203,12 @@ func (o *observation) difference(announced []ledger.Finding, cluster string, now
 		if f.Priority == 1 {
 			age = urgentAge
 		}
-		if contains(announced, f) {
+		if i := slices.IndexFunc(announced, func(x ledger.Finding) bool { return x.Is(&f) }); i >= 0 {
+			if f.Priority == 1 && announced[i].Priority > 1 { // it has outlasted a downtime, so it must page now
+				old := announced[i]
+				old.Cluster, old.At = cluster, now
+				appeared, cleared = append(appeared, f), append(cleared, old)
+			}
 			continue
 		}
 		if now.Sub(f.At) < age {

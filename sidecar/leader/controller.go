@@ -47,13 +47,14 @@ type Controller struct {
 	termState
 	cluster string
 	// turn prevents two recoveries at once. The cycle and each request of an operator take it.
-	turn          async.Turn
-	background    *sync.WaitGroup // goroutines that run in parallel to the cycle
-	memory        *survey.Memory
-	catchUp       catchUp
-	job           async.Job
-	adapters      Adapters
-	lastPreflight preflightInputs
+	turn           async.Turn
+	background     *sync.WaitGroup // goroutines that run in parallel to the cycle
+	memory         *survey.Memory
+	catchUp        catchUp
+	job            async.Job
+	adapters       Adapters
+	lastPreflight  preflightInputs
+	calmedFindings int // see withoutPages
 	// passwordTestedAt is when a new replication password was last tested.
 	passwordTestedAt time.Time
 	// replicatesSince is since when replicas with a manual state have been seen replicating.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -37,8 +38,10 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 	ctl.Overview.Set(overview.Of(c.Input, &v))
 	ctl.Examined.Notify()
 	appeared, gone := ctl.memory.UpdateFindings(v.Findings, c.Snapshot.TakenAt)
-	if isFirst || len(appeared)+len(gone) > 0 {
-		ctl.Recorder.Observe(ctl.cluster, ctl.memory.Recordable(ctl.cluster, v.Findings), c.Snapshot.TakenAt)
+	findings, calmed := withoutPages(c, v.Findings)
+	if isFirst || len(appeared)+len(gone) > 0 || calmed != ctl.calmedFindings {
+		ctl.calmedFindings = calmed
+		ctl.Recorder.Observe(ctl.cluster, ctl.memory.Recordable(ctl.cluster, findings), c.Snapshot.TakenAt)
 	}
 	if v.State != before {
 		ctl.Log.Log(context.Background(), levelOf(v.State), "cluster state changed", "state", v.State, "before", before)
@@ -119,4 +122,16 @@ func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 		return v
 	}
 	return decision.Examine(assess.Of(new(ctl.WithLeaderState(c))))
+}
+
+// withoutPages lowers the priority of the most urgent findings for their events, if another tool or a
+// person is responsible. It also returns their number.
+func withoutPages(c *assess.Cluster, findings []model.Finding) (list []model.Finding, calmed int) {
+	list = slices.Clone(findings)
+	for n := range list {
+		if x := &list[n]; x.Priority == 1 && (c.Observed || c.Downtime(x.Server) != nil) {
+			x.Priority, calmed = 2, calmed+1
+		}
+	}
+	return list, calmed
 }

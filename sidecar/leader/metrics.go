@@ -32,6 +32,7 @@ var (
 			"The label maintenance is downtime, drain or pause if that explains the finding, and otherwise empty.",
 		"cluster", "code", "priority", "subject", "maintenance")
 	clusterDowntimes = metric.Gauge("cluster_downtimes", "Number of servers that are in downtime.", "cluster")
+	primaryDowntime  = metric.Gauge("cluster_primary_downtime", "1 if the primary is in downtime, otherwise 0.", "cluster")
 	failoverBlocked  = metric.Gauge("cluster_failover_blocked",
 		"1 if a rule would block a failover right now. `remora help refusals` explains the rules.", "cluster", "rule")
 	readiness = metric.Gauge("cluster_readiness",
@@ -128,6 +129,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 		}
 	}
 	send(clusterDowntimes, float64(len(inDowntime)), ctl.cluster)
+	send(primaryDowntime, metric.Bool(inDowntime[c.Snapshot.Route.Writer]), ctl.cluster)
 	for _, f := range v.Findings {
 		maintenance := ""
 		switch {

@@ -312,8 +312,8 @@ func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, e
 func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (
 	op model.Operation, prepare func(context.Context) error, _ []model.Refusal) {
 	op.Order = r.Order
-	if no := o.refuseAddress(c, &op); no != nil {
-		return op, nil, []model.Refusal{*no}
+	if refusals := o.refuseAddress(c, &op); len(refusals) > 0 {
+		return op, nil, refusals
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
 	defer cancel()
@@ -326,7 +326,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		}
 	}
 	needsCopy, refusals := x.CheckTarget()
-	if len(refusals) > 0 {
+	if len(refusals) > 0 && !needsCopy {
 		return op, nil, refusals
 	}
 	order := r.Order
@@ -338,21 +338,22 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		no.Remedy = "restore a recent backup of this cluster. Or add --clone, which deletes the data of the server"
 		fallthrough
 	case no != nil:
-		return op, nil, []model.Refusal{*no}
+		return op, nil, append(refusals, *no)
 	case !needsCopy:
 		return op, nil, nil
 	}
 	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
 	if why := cloning.WhyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
-		return op, nil, []model.Refusal{*refuse.CloneCommandForbidden(why.String())}
+		refusals = append(refusals, *refuse.CloneCommandForbidden(why.String()))
 	}
 	donor := inventory(step.Source)
 	if r.Timeout == 0 {
 		op.Timeout = max(op.Timeout, policy.Duration(donor.Inventory.CopyTime()))
 	}
 	op.MayDeleteData = r.Clone
-	op.Warnings, refusals = x.CheckCopy(donor)
-	return op, prepare, refusals
+	warnings, ofCopy := x.CheckCopy(donor)
+	op.Warnings = warnings
+	return op, prepare, append(refusals, ofCopy...)
 }
 
 // readAddition reads the primary last, so that it has every heartbeat that a replica can have.
@@ -383,26 +384,29 @@ func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]mo
 }
 
 // refuseAddress refuses an addition before any password is sent to the server.
-func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) *model.Refusal {
+func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) (list []model.Refusal) {
 	a := op.Server
 	state := o.Ports.Consensus.State()
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
 	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty() && !known.IsEmpty()
 	switch {
 	case c.Primary.IsGroupMember():
-		return c.Primary.RefuseGroupMember()
-	case c.RefuseInactive() != nil:
-		return c.RefuseInactive()
-	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
-		return refuse.AdmissionWithoutPrimary(a)
+		return []model.Refusal{*c.Primary.RefuseGroupMember()}
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
-		return refuse.OtherClustersServer(a)
-	case known != nil && (known == c.Primary || known.Addr != a || hasData):
-		return refuse.AlreadyMember(a, o.cluster)
-	case !o.Config.Current().Lists(a):
-		return refuse.NotAllowed(a, o.Config.Node)
-	case o.Config.Current().MySQL.For(state.Spec(o.cluster).Account).ReplicationUser == "":
-		return refuse.NoReplicationAccount(a)
+		return []model.Refusal{*refuse.OtherClustersServer(a)}
+	case c.RefuseInactive() != nil:
+		list = append(list, *c.RefuseInactive())
+	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
+		list = append(list, *refuse.AdmissionWithoutPrimary(a))
 	}
-	return nil
+	if known != nil && (known == c.Primary || known.Addr != a || hasData) {
+		return append(list, *refuse.AlreadyMember(a, o.cluster))
+	}
+	if !o.Config.Current().Lists(a) {
+		list = append(list, *refuse.NotAllowed(a, o.Config.Node))
+	}
+	if o.Config.Current().MySQL.For(state.Spec(o.cluster).Account).ReplicationUser == "" {
+		list = append(list, *refuse.NoReplicationAccount(a))
+	}
+	return list
 }

@@ -286,9 +286,9 @@ func (s *server) fence() (unconfirmed gtid.Set, err error) {
 	return unconfirmed, nil
 }
 
-func (s *server) drain(ctx context.Context, _ model.Step) error {
+func (s *server) drain(ctx context.Context, step model.Step) error {
 	s.w.mu.Lock()
-	if s.source != "" {
+	if s.source != "" && step.Retry == model.NoRetry { // the errors of the world last
 		if !s.sql && s.sqlError == "" {
 			s.byFile = s.byFile || (s.ioStop == nil && !s.w.options.MySQL)
 			s.startSQL()

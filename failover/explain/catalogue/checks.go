@@ -167,6 +167,18 @@ var checks = []Subject{
 			"longer. The variable is in milliseconds.",
 	},
 	{
+		Check:   "proxy_open_files",
+		Meaning: "ProxySQL accepts more clients than its limit for open files allows.",
+		Why:     "At that limit, new clients cannot connect, and a login to the admin interface can crash ProxySQL.",
+		Remedy:  "Raise the limit of the process, or lower mysql-max_connections.",
+	},
+	{
+		Check:   "proxy_pools",
+		Meaning: "The pools of all proxies together exceed max_connections of a server.",
+		Why:     "In a burst of slow statements, the server refuses connections. ProxySQL then shuns it, and writes wait.",
+		Remedy:  "Raise max_connections on the servers, or lower it in mysql_servers of each proxy.",
+	},
+	{
 		Check:   "proxy_hostgroups",
 		Meaning: "A writer hostgroup has no servers.",
 		Why:     "Clients that use an empty hostgroup get errors.",

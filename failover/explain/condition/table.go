@@ -48,7 +48,7 @@ const (
 	Durability        = "durability"
 	ReadOnlyAtBoot    = "read_only_at_boot"
 	PrivilegedAccount = "privileged_account"
-	TableEngine       = "table_engine"
+	TableEngine       = model.ConditionTableEngine
 	BinaryLog         = "binary_log"
 	BinlogFormat      = "binlog_format"
 	BinlogFilters     = "binlog_filters"

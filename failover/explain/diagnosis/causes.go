@@ -172,7 +172,11 @@ func lockInTest(c *assess.Cluster) []model.Cause {
 
 // restoreServer proposes what to do about a server that Remora cannot read.
 func restoreServer(c *assess.Cluster, s *assess.Server) advice.Action {
-	if s.Reach == topology.Down && !hasUnresolvedName(c.ProbeFailures(s)) {
+	if s.AcceptsLogins() {
+		return read(unreachablePage, s.Addr).Saying("check the free disk space of %s, and what its sessions wait for. "+
+			"Do not restart it before that, because a server with a full disk cannot start", s.Addr)
+	}
+	if s.IsShownDown() && !hasUnresolvedName(c.ProbeFailures(s)) {
 		return advice.StartServer.On(s.Addr)
 	}
 	return findUnreachable(s.Addr)

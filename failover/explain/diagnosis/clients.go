@@ -112,10 +112,18 @@ func failureAt(p topology.Proxy, a topology.Addr, asWriter bool) *topology.Serve
 	return nil
 }
 
+// alwaysFails reports whether no statement of a proxy reaches a server as its writer or reader.
+func alwaysFails(p topology.Proxy, a topology.Addr, asWriter bool) bool {
+	x := failureAt(p, a, asWriter)
+	return x != nil && !x.IsIntermittent
+}
+
 func describeProxyFailure(p topology.Proxy, x *topology.ServerFailure) string {
 	switch {
 	case x.Lagged:
 		return fmt.Sprintf("ProxySQL on %s has shunned %s because of max_replication_lag", p.Node, x.Server)
+	case x.IsIntermittent:
+		return fmt.Sprintf("ProxySQL on %s keeps failing to open connections to %s", p.Node, x.Server)
 	case x.Shunned:
 		return fmt.Sprintf("ProxySQL on %s has shunned %s", p.Node, x.Server)
 	}
@@ -136,6 +144,10 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 	case users != nil:
 		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
+	}
+	if s := c.Primary; s.MaxConnections > 0 && 10*s.Connections >= 8*s.MaxConnections { // the number varies under such a load
+		return cause, []advice.Action{read(connectionsPage, s.Addr).Saying("find out what uses the connections: %s allows "+
+			"%d (max_connections), and most of them are in use", s.Addr, s.MaxConnections)}
 	}
 	// No server is known to accept these users. They may be obsolete, so the other actions stay.
 	if users := c.DescribeUsersWithoutAccount(c.PrimaryAddr); users != nil {
@@ -166,9 +178,9 @@ func GetsReads(c *assess.Cluster, a topology.Addr) bool {
 				return slices.Contains(p.Readers, a)
 			}
 			if c.Observed && len(p.Readers) > 0 { // another tool chooses the readers
-				return slices.Contains(p.Readers, a) && failureAt(p, a, false) == nil
+				return slices.Contains(p.Readers, a) && !alwaysFails(p, a, false)
 			}
-			return isRouted && failureAt(p, a, false) == nil
+			return isRouted && !alwaysFails(p, a, false)
 		})
 }
 

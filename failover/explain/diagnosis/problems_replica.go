@@ -31,17 +31,21 @@ var replicaProblems = []Problem{
 			return withViews(c, each(c.Others(), func(s *assess.Server) (string, bool) {
 				return fmt.Sprintf("%s is down: %d of %d sidecars cannot reach it; %s", s.Addr,
 						len(c.ObserversOfFailure(s)), len(c.Snapshot.Observers), c.LastSeen(s)),
-					s.Reach == topology.Down && s.ReplacedView() == nil
+					s.IsShownDown()
 			}))
 		},
 	},
 	{
 		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
 		causes: byProbes,
+		propose: func(c *assess.Cluster, h hit) []advice.Action {
+			return []advice.Action{restoreServer(c, c.Server(h.server))}
+		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(s *assess.Server) (string, bool) {
+				responds := s.Reach == topology.Stuck || (s.Reach == topology.Down && s.AcceptsLogins())
 				return fmt.Sprintf("Remora cannot read the status of %s: %s", s.Addr, c.WhyUnreadable(s.Addr)),
-					s.Reach == topology.Stuck && s.ReplacedView() == nil
+					responds && s.ReplacedView() == nil
 			})
 		},
 	},

@@ -231,8 +231,11 @@ func writesWithoutConnections(c *assess.Cluster) model.Writes {
 	if b := c.BlockageOf(c.PrimaryAddr); b != nil && b.Busiest != "" {
 		w.Cause += " " + phrase.Sentence(b.Busiest)
 	}
-	if writesThroughProxies(c).Possible != model.WritesImpossible {
+	if measured := writesThroughProxies(c).Possible; measured != model.WritesImpossible {
 		w.Possible, w.Affected = model.WritesUnknown, "Clients that need a new connection from ProxySQL to the primary"
+		if measured == model.WritesPartly {
+			w.Possible = measured
+		}
 	}
 	return w
 }
@@ -269,6 +272,9 @@ func describeDeath(c *assess.Cluster) string {
 	switch {
 	case c.Primary.HasEnded():
 		return fmt.Sprintf("Primary %s is dead.", c.PrimaryAddr)
+	case c.Primary.AcceptsLogins():
+		return fmt.Sprintf("Primary %s accepts logins, but its status query does not end, and no replica receives from it.",
+			c.PrimaryAddr)
 	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		return fmt.Sprintf("The name of primary %s cannot be resolved, and no replica receives from it.", c.PrimaryAddr)
 	}
@@ -294,7 +300,7 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 		if safe := followerActions(c, first); len(safe) > 0 {
 			list = append(list, safe...)
 		} else if len(list) == 1 { // all replicas are readable
-			list = slices.Insert(list, 0, actionOf(first))
+			list = append(list, actionOf(first))
 		}
 		return append(list, failoverActions(c)...)
 	}
@@ -353,6 +359,9 @@ func writesUnread(c *assess.Cluster) model.Writes {
 	switch {
 	case isStuck(c) && outOfConnections(c):
 		return writesWithoutConnections(c)
+	case c.Primary.AcceptsLogins():
+		w.Cause = fmt.Sprintf("Primary %s accepts logins, but its status query does not end.", c.PrimaryAddr)
+		w.Actions = append([]advice.Action{restoreServer(c, c.Primary)}, failoverActions(c)...)
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
@@ -429,17 +438,19 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	w := model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyPossible}
 	var paths model.ProxyPaths
 	var sentences []string
+	passesSome := false
 	for _, p := range inService {
 		cause, actions := WhyProxyBlocks(c, p)
 		if cause == nil {
 			cause, actions = writerFailure(c, p)
+			passesSome = passesSome || (cause != nil && !alwaysFails(p, c.PrimaryAddr, true))
 		}
 		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyFenced(p) != nil // an agent may have no clients
 		switch {
 		case cause == nil:
 			paths.Open = append(paths.Open, p.Node)
 			continue
-		case !mayBeOpen(p) && !isReportOutdated(c, p):
+		case isShownClosed(c, p):
 			paths.Blocked, w.Certainty = append(paths.Blocked, p.Node), model.CertaintyKnown
 		case isProbablyClosed:
 			paths.Blocked = append(paths.Blocked, p.Node)
@@ -450,7 +461,9 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 		w = w.Because(proxyCauses(c, p)...)
 	}
 	w.Cause = strings.Join(sentences, " ")
-	w = w.Through(paths)
+	if w = w.Through(paths); passesSome {
+		w.Possible, w.Affected = model.WritesPartly, "Clients that need a new connection from ProxySQL to the primary"
+	}
 	isOnlyUnread := w.Possible == model.WritesUnknown && len(paths.Open) > 0
 	if isOnlyUnread && writesBeforeMeasurement(c).Possible == model.WritesPossible {
 		w.Cause += fmt.Sprintf(" Clients can write through ProxySQL on %s.", others(len(paths.Open)))
@@ -464,11 +477,18 @@ func areAllUnused(proxies []topology.Proxy) bool {
 	return len(proxies) > 0 && !slices.ContainsFunc(proxies, isUsed)
 }
 
-// mayBeOpen reports whether Remora cannot read a proxy, and nothing shows that it blocks writes.
-func mayBeOpen(p topology.Proxy) bool {
-	isUnreadable := p.LeaseExpired || p.Seen.IsZero() || p.Hung
-	isOutOfService := p.ProcessEnded || p.CutoffMethod != "" || p.NeverReached
-	return isUnreadable && !isOutOfService
+// isShownClosed reports whether a reading shows the obstacle that was found for a proxy.
+func isShownClosed(c *assess.Cluster, p topology.Proxy) bool {
+	if p.RoutesNothing() || p.NeverReached {
+		return true
+	}
+	isReporting := !p.LeaseExpired && !p.Seen.IsZero() && !p.Hung
+	return isReporting && !isUnread(c, p) && !isReportOutdated(c, p)
+}
+
+// isUnread reports whether a sidecar has not read the writer of its proxy since its start.
+func isUnread(c *assess.Cluster, p topology.Proxy) bool {
+	return p.Mode == "" && p.Conflict == "" && (!c.Observed || p.LedgerEpoch == 0 || p.Error != "")
 }
 
 // isReportOutdated reports whether a proxy may use the writer although its last report does not

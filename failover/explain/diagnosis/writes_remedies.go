@@ -25,8 +25,10 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	in, stages := c.Intent, plan.Remaining(c)
 	cause := phrase.Sentence("the " + string(in.Kind) + " from " + string(in.From) + " to " + string(in.To) + " " +
 		in.DescribeState())
-	if c.IsDead(in.From) {
+	if from := c.Server(in.From); c.IsDead(in.From) && from.IsShownDown() {
 		cause = "Primary " + string(in.From) + " is down. " + cause
+	} else if c.IsDead(in.From) {
+		cause = "Remora cannot read primary " + string(in.From) + ". " + cause
 	}
 	if in.IsReversed() {
 		return impossible(cause, reversedActions(c)...)
@@ -168,7 +170,7 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 // restorePrimary proposes how to get a dead primary back. If another server responds at its
 // address, only a person can tell whether that is the primary, so there is no command.
 func restorePrimary(c *assess.Cluster) []advice.Action {
-	if hasUnresolvedName(c.ProbeFailures(c.Primary)) {
+	if hasUnresolvedName(c.ProbeFailures(c.Primary)) || c.Primary.AcceptsLogins() {
 		return []advice.Action{restoreServer(c, c.Primary)}
 	}
 	if c.Primary.ReplacedView() == nil {
@@ -353,8 +355,12 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 			Saying("check proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
 	case isReportOutdated(c, p):
 		return because("The sidecar on NODE has not reported the current writer.")
-	case c.Observed && failure == "":
+	case c.Observed && failure == "" && !isUnread(c, p):
 		return because("ProxySQL on NODE is not routing writes to this cluster, which Remora only observes.", advice.Manage.Now())
+	case p.Mode == topology.Open:
+		return because("ProxySQL on NODE sends writes to " + string(p.Writer) + phrase.Colon(failure) + ".")
+	case p.Mode == topology.Fenced, p.Mode == topology.Paused:
+		return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")
 	}
-	return because("ProxySQL on NODE is not routing writes" + phrase.Colon(failure) + ".")
+	return because("The sidecar on NODE has not read the route of its ProxySQL" + phrase.Colon(failure) + ".")
 }

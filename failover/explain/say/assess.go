@@ -111,7 +111,7 @@ var (
 	LossByRestart = New("{from} restarted and may have lost acknowledged transactions that were not flushed to " +
 		"disk")
 	ShutdownReleasesCommits = New("primary {primary} stopped while commits were waiting for semi-sync acknowledgements. " +
-		"During a shutdown, MySQL reports such commits as successful even if no replica has received them")
+		"Remora cannot tell a crash from a shutdown, in which MySQL reports such commits as successful")
 	NotOnPrimary       = New("{gtids} of {server} are not on the primary")
 	SavedPart          = New("{gtids} of {server} were {value}")
 	NoReadingOfPrimary = New("no running sidecar has read primary {primary}, so Remora cannot tell whether its " +

@@ -8,8 +8,8 @@ var (
 	ApplyHeldRelayLog = New("the SQL thread on {held} was stopped manually. If you need its present data, copy " +
 		"them first. Then run `{command}`, which applies its relay log")
 	MayLoseAcknowledged = New("acknowledged transactions may be lost: {sentence}")
-	AcknowledgersUnread = New("{servers} cannot be reached and may have the only copy of some acknowledged " +
-		"transactions. Remora can reach {count} of {all} semi-sync replicas, but needs {needed}")
+	AcknowledgersUnread = New("{servers} cannot be read and may have the only copy of some acknowledged " +
+		"transactions. Remora can read {count} of {all} semi-sync replicas, but needs {needed}")
 	RelayLogUnknownWithoutGTID = New("acknowledged transactions may be lost: the relay log on {servers} has not been fully " +
 		"applied. Without GTID positioning, Remora cannot tell which transactions the log contains")
 	AcknowledgersRestarted = New("acknowledged transactions may be lost: {servers} may have restarted, which can discard the " +

@@ -243,6 +243,9 @@ type ServerFailure struct {
 	Shunned bool `json:"shunned,omitempty"`
 	// Lagged is true if the server is shunned because of max_replication_lag.
 	Lagged bool `json:"lagged,omitempty"`
+	// IsIntermittent is true if connections have failed again and again in the last seconds, while
+	// other statements have succeeded.
+	IsIntermittent bool `json:"is_intermittent,omitempty"`
 }
 
 // MayKeepOlderRoute reports whether the proxy may keep a route from before an epoch for as long as

@@ -1,6 +1,9 @@
 package topology
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Reach describes how the last attempt to read a server ended.
 type Reach string
@@ -31,6 +34,8 @@ type View struct {
 	Error string `json:"error,omitempty"`
 	// Cause is the class of that error.
 	Cause CauseKind `json:"cause,omitempty"`
+	// AcceptsLogin is true if the probe has logged in, and only its query has timed out.
+	AcceptsLogin bool `json:"accepts_login,omitempty"`
 	// Errno is the number of the error, if the server returned one.
 	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`
@@ -57,6 +62,12 @@ func (s *Server) RoundTrip() (longest Duration) {
 		longest = max(longest, v.RoundTrip)
 	}
 	return longest
+}
+
+// AcceptsLogins reports whether a current probe has logged in to a server that no sidecar can read.
+// A failover treats it like one that is down, but a restart may not help.
+func (s *Server) AcceptsLogins() bool {
+	return s.Reach != Up && slices.ContainsFunc(s.Views, func(v View) bool { return v.Reach == TimedOut && v.AcceptsLogin })
 }
 
 // readingBegan returns when the observer asked for State. A reading that began later can have ended

@@ -60,6 +60,9 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
 	r.Risks = x.risks
+	if r.IsReady() {
+		r.Evidence = append(x.evidence, describeProxies(c)...)
+	}
 	return r
 }
 
@@ -77,6 +80,7 @@ type preflight struct {
 	obstacles []model.Refusal
 	risks     []model.Risk
 	warnings  []string
+	evidence  []string
 }
 
 // result is the readiness if automatic failovers are on.
@@ -124,16 +128,7 @@ func (x *preflight) tryPlan() {
 	}
 	x.compareRights()
 	x.findStoppedAppliers()
-	for _, step := range slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...) {
-		s := c.Server(step.Target)
-		if s == nil || s == c.Primary || step.Kind.Info().Executor == model.ByLedger {
-			continue
-		}
-		x.add(c.WhyStepsFail(s)...)
-		if t := cmp.Or(c.LastTest(s.Addr), &model.ServerTest{}); t.Preflight.At.Before(x.testedAt) {
-			x.testedAt = t.Preflight.At
-		}
-	}
+	x.tryServers(c, &ch, slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...))
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
 		x.add(*refuse.TargetUnreachable(phrase.List(nodes), x.target))
 	}
@@ -191,7 +186,8 @@ func (x *preflight) tryProxies() {
 
 // tryTargetIn examines whether a proxy can connect to the future primary.
 func (x *preflight) tryTargetIn(p *topology.Proxy) {
-	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target }) {
+	// The lag for which a reader is shunned ends with its promotion.
+	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target && !f.Lagged }) {
 		x.add(*refuse.ProxyCannotUseTarget(p.Node, x.target))
 	}
 	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {

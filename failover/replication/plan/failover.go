@@ -17,7 +17,7 @@ import (
 // promoted. If not, the plan returns to From if that is alive, or waits.
 func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	kept, settled := ch.Keep(p.In.To), isTargetKnown(p)
-	relief := replacement(p, kept)
+	relief, retries := replacement(p, kept), promotion.RetrySteps(p.Cluster, model.OwnerRecovery)
 	switch {
 	case relief != nil && settled:
 		p.target = relief.Addr
@@ -33,6 +33,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case p.Server(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
 		p.rollBack(say.OldPrimaryIsOnlyChoice(p.In.From, p.In.To))
+	case len(retries) > 0:
+		p.add(retries...)
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
 		p.add(awaitLost(p, ch))
 	case settled && len(ch.Refusals) > 0:

@@ -33,6 +33,12 @@ type Choice struct {
 // Ok reports whether there is a best candidate, and no refusal prevents its promotion.
 func (ch *Choice) Ok() bool { return ch.Best != nil && len(ch.Refusals) == 0 }
 
+// Followers lists the replicas that could acknowledge the commits of the best candidate.
+func (ch *Choice) Followers() []topology.Addr {
+	list, _ := ch.acknowledging(ch.Best)
+	return list
+}
+
 // Choose ranks the candidates and picks one.
 //
 // No received transaction may be lost, even if it is only in a relay log. A candidate that has

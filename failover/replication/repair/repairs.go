@@ -52,6 +52,9 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 		}
 		repairServer(c, server, add)
 	}
+	if needsFailover := c.IsDead(c.PrimaryAddr) || c.CannotCommit(); needsFailover && c.Policy.Repair.BrokenReplication {
+		steps = append(steps, promotion.RetrySteps(c, model.OwnerRepair)...)
+	}
 	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
 		steps = append(steps, xslices.Filter(semiSyncRepairs(c), func(s model.Step) bool { return s.Target != next })...)
 	}

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -30,6 +31,8 @@ func restartStep(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 		step.Reason = describeInterruption(s)
 	case len(stops) == 0:
 		step.Reason = say.StoppedWithoutError(s.Addr)
+	case s.StoppedAtUnknownError():
+		step.Reason = fmt.Sprintf("the applier of %s has stopped with %s, whose cause may be gone", s.Addr, stops[0])
 	default:
 		step.Reason = say.StoppedTemporarily(s.Addr, stops[0])
 	}
@@ -182,6 +185,9 @@ func stoppedFor(c *assess.Cluster, s *assess.Server) time.Duration {
 func NeedsRepairByHand(c *assess.Cluster, s *assess.Server, stops []assess.Stop) bool {
 	if len(stops) == 0 {
 		return false
+	}
+	if s.StoppedAtUnknownError() && s.IsRetryHarmless() { // only an attempt shows whether it lasts
+		return IsExhausted(c, model.Step{Kind: model.StartReplica, Target: s.Addr, Source: s.Channel().Addr})
 	}
 	remedy := assess.RemedyOf(stops)
 	if remedy != assess.AwaitIt {

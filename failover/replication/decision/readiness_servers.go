@@ -1,0 +1,114 @@
+package decision
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// A failover relies on its target, on a donor, and on as many replicas as must acknowledge
+// afterwards. Each needs positive evidence. The fault of another replica is only a warning.
+
+// tryServers examines the servers on which the failover has a step.
+func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []model.Step) {
+	repairs := repair.WantedRepairs(c)
+	faults := func(s *assess.Server) []model.Refusal { return faultsOf(c, s, repairs) }
+	others := xslices.Filter(c.Others(), func(s *assess.Server) bool {
+		return s != ch.Best.Server && slices.ContainsFunc(steps, func(step model.Step) bool { return step.Target == s.Addr })
+	})
+	x.relyOn(ch.Best.Server, "would be promoted", faults(ch.Best.Server))
+	needed := 0
+	if c.Policy.Durability == policy.SemiSync {
+		needed = c.WaitCount(ch.Best.Server)
+	}
+	isSound := func(s *assess.Server) bool { return len(faults(s)) == 0 }
+	slices.SortStableFunc(others, func(a, b *assess.Server) int {
+		return cmp.Or(assess.FalseFirst(!isSound(a), !isSound(b)),
+			assess.FalseFirst(preflightOf(c, a).IsZero(), preflightOf(c, b).IsZero()))
+	})
+	for _, s := range others {
+		switch {
+		case needed > 0 && slices.Contains(ch.Followers(), s.Addr):
+			needed--
+			x.relyOn(s, "would acknowledge commits", faults(s))
+		case ch.Donor != nil && s == ch.Donor.Server && !ch.Best.Receives(c.PrimaryAddr):
+			x.relyOn(s, "would send its transactions", faults(s))
+		default: // findings report the state of its replication
+			for _, no := range c.WhyStepsFail(s) {
+				x.warnings = append(x.warnings, no.Message)
+			}
+		}
+	}
+}
+
+// relyOn adds the obstacles or the evidence of a server.
+func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal) {
+	x.add(faults...)
+	if at := preflightOf(x.Cluster, s); at.Before(x.testedAt) {
+		x.testedAt = at
+	}
+	account := "the replication account logs in"
+	if t := x.LastTest(s.Addr); t != nil && t.Untested != "" {
+		account = "the replication account could not be tested"
+	}
+	x.evidence = append(x.evidence, fmt.Sprintf("%s %s: Remora logs in with all privileges, %s, and neither its "+
+		"replication nor a step there has an error", s.Addr, role, account))
+}
+
+func preflightOf(c *assess.Cluster, s *assess.Server) time.Time {
+	return cmp.Or(c.LastTest(s.Addr), &model.ServerTest{}).Preflight.At
+}
+
+// faultsOf returns each error on a server, whether Remora knows its meaning or not: those of the
+// tests, of replication, and of the last attempt at each repair that is still needed.
+func faultsOf(c *assess.Cluster, s *assess.Server, repairs []model.Step) []model.Refusal {
+	list := slices.Clone(c.WhyStepsFail(s))
+	fault := func(remedy, format string, args ...any) {
+		list = append(list, model.Refusal{Rule: "preflight", Subject: s.Addr, Message: fmt.Sprintf(format, args...),
+			Remedy: remedy})
+	}
+	const followFinding = "`remora status -v` shows the finding for this server, and what to do"
+	switch x := s.Channel(); {
+	case x == nil:
+	case x.SQL != topology.ThreadYes && x.SQLError != "":
+		fault(followFinding, "the applier of %s has failed%s", s.Addr, phrase.Colon(assess.Gist(x.SQLError)))
+	case x.IO != topology.ThreadYes && x.IOError != "" && c.Server(x.Source).Fresh():
+		fault(followFinding, "%s cannot receive from %s: %s", s.Addr, x.Source, x.IOError)
+	}
+	for _, step := range repairs {
+		if t := c.LastTry(step); step.Target == s.Addr && t.Failed() && isPartOfFailover(step) {
+			fault("remove the cause of this error", "the step %q has failed: %s", t.Step, t.Error)
+		}
+	}
+	return list
+}
+
+// isPartOfFailover reports whether a failover sends the statements of a repair too.
+func isPartOfFailover(step model.Step) bool {
+	return slices.Contains([]model.StepKind{model.Repoint, model.StartReplica, model.SetSemiSync, model.SetReadOnly}, step.Kind)
+}
+
+// describeProxies is the evidence of the proxies of the voters.
+func describeProxies(c *assess.Cluster) []string {
+	var nodes []string
+	for _, p := range c.Snapshot.Proxies {
+		if !p.Agent && p.Fault() == "" {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("ProxySQL on %s accepts Remora's password and its routes, and reports no failure of the "+
+		"future primary", phrase.List(nodes))}
+}
