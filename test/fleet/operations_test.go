@@ -405,6 +405,14 @@ func TestThePolicyRebuildsMembers(t *testing.T) {
 			fmt.Sprintf("SET GLOBAL gtid_slave_pos='0-%d-1'", primary.ServerID), "SET GLOBAL gtid_strict_mode=1", "START SLAVE"))
 		found(t, w.ctx, w.Fleet, "ReplicationBroken", behind.Addr)
 		w.run("resume", fleet.Cluster).want(t, 0)
+		// If Remora has seen who set the position, it waits for these commands.
+		eventually(t, w.ctx, "a confirmed replica that runs", func() (bool, string) {
+			started, confirmed := w.run("replica", "start", behind.Addr, "--no-wait"),
+				w.run("server", "confirm-data", fleet.Cluster, behind.Addr)
+			status := w.run("status", "--json").stdout
+			return !strings.Contains(status, "ReplicationBroken") && !strings.Contains(status, "DataInDoubt"),
+				fmt.Sprint(started, confirmed)
+		})
 	}
 	w.verify(false, "lab.writes lab.large")
 	if out := w.run("operation", "list", "--json").stdout; strings.Count(out, `"is_automatic": true`) != 2 {
