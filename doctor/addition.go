@@ -163,7 +163,9 @@ func (x *Addition) CheckCopy(donor Server) (warnings []string, _ []model.Refusal
 	t, from := &x.Target, &servers[0]
 	switch why := WhyNoClone(t, from); {
 	case x.Policy.Clone.Command == "" && why != nil:
-		list.add(refuse.CloneUnsupported(t.Addr, why))
+		no := refuse.CloneUnsupported(t.Addr, why)
+		no.Title = "The data cannot be copied"
+		list.add(no)
 	case t.is.Series != from.is.Series:
 		list.add(refuse.CopyAcrossVersions(t.Addr, t.is.Version, from.Addr, from.is.Series))
 	}

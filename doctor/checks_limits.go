@@ -6,9 +6,9 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 )
 
-// spareConnections are left for the sidecars, the replicas and people, and spareFiles for the
+// otherConnections are left for the sidecars, the replicas and people, and spareFiles for the
 // threads, logs and databases of ProxySQL.
-const spareConnections, spareFiles = 20, 100
+const otherConnections, spareFiles = 20, 100
 
 // comparePools reports servers that would refuse connections as the primary while the proxies still
 // open more.
@@ -21,12 +21,12 @@ func comparePools(f *Facts, found *hits) {
 			}
 		}
 		for _, s := range c.Servers {
-			if !s.read() || demand == 0 || s.is.MaxConnections >= demand+spareConnections {
+			if !s.read() || demand == 0 || s.is.MaxConnections >= demand+otherConnections {
 				continue
 			}
 			found.at(c.Name, string(s.Addr))(diagnostics.Warning,
 				fmt.Sprintf("Raise max_connections on the servers to %d, also in their option files. Or lower "+
-					"max_connections of the rows in mysql_servers of each proxy.", demand+spareConnections),
+					"max_connections of the rows in mysql_servers of each proxy.", demand+otherConnections),
 				"the proxies may open %d connections to the primary, but max_connections is %d", demand, s.is.MaxConnections)
 		}
 	}

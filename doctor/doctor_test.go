@@ -208,6 +208,17 @@ var sicknesses = []sick{
 			"REPLACE INTO disk.global_variables VALUES ('admin-cluster_mysql_servers_diffs_before_sync', '0')",
 		func(f *Facts) { f.Nodes[1].Proxy.Peers = 2 }},
 	{"proxy_kills", diagnostics.Error, "n1's proxy", "disconnect is true", repaired(varKills, "false"), proxy(0, varKills, "true")},
+	{"proxy_pools", diagnostics.Warning, "a:3306", "may open 1000 connections to the primary, but max_connections is 151", "",
+		func(f *Facts) {
+			f.Nodes[0].Proxy.Pools = map[int]int{f.Clusters[0].WriterGroup: 1000}
+			for n := range f.Clusters[0].Servers {
+				f.Clusters[0].Servers[n].State.MaxConnections = 151 + 1000*n
+			}
+		}},
+	{"proxy_open_files", diagnostics.Warning, "n1's proxy", "only 1024 files", "", func(f *Facts) {
+		proxy(0, varClients, "2048")(f)
+		f.Nodes[0].Proxy.OpenFiles = 1024
+	}},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 10000 ms", repaired(varHold, "20000"), proxy(0, varHold, "10000")},
 	{"proxy_hold_time", diagnostics.Warning, "n1's proxy", "is 20000 ms", repaired(varHold, "35000"), all(withPolicy(func(p *policy.Policy) { p.Switchover.Timeout = 30 * second }), proxy(1, varHold, "40000"))},
 	{"proxy_connect_retries", diagnostics.Warning, "n1's proxy", "is 0", repaired(varConnectRetries, "10"), proxy(0, varConnectRetries, "0")},

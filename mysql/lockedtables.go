@@ -51,8 +51,8 @@ func (a *actor) tableTests(ctx context.Context) ([]string, error) {
 	}), nil
 }
 
-// hasLockedTable reports whether a session's lock on a table makes writes wait. It writes nothing, and gives
-// up after a moment.
+// hasLockedTable reports whether a session's lock on a table makes writes wait. It writes nothing,
+// and gives up after a moment.
 func (a *actor) hasLockedTable(ctx context.Context) bool {
 	used, err := readTablesInUse(ctx, a.session)
 	if err != nil || len(used) == 0 {

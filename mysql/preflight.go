@@ -56,8 +56,8 @@ type accountRefusal struct {
 	refused, untested string
 }
 
-// testReplicationAccount is [actor.replicationLogIn] that neither gets the account locked nor uses up
-// its logins. If the server limits it, only the leader tries it, and only once for each password
+// testReplicationAccount is [actor.replicationLogIn] that neither gets the account locked nor uses
+// up its logins. If the server limits it, only the leader tries it, and only once for each password
 // and version of the account.
 func (a *actor) testReplicationAccount(ctx context.Context, passwords []password, mayFail bool) (refused,
 	untested string) {

@@ -48,13 +48,14 @@ type usage struct {
 	counters
 	since, last time.Time // the first and the last reading of the present failure; zero: it works
 	failedAt    time.Time // the last reading with an error, also after the end of a failure
-	// mixed counts the readings with both errors and queries, until there is no error for failureLasts.
+	// mixed counts the readings with both errors and queries, until there is no error for
+	// failureLasts.
 	mixed int
 	isNew bool // it has just joined the hostgroup, so there is no reading to compare with
 }
 
-// isIntermittent reports whether errors and queries alternate. The beginning and the end of a single
-// failure can each have both.
+// isIntermittent reports whether errors and queries alternate. The beginning and the end of a
+// single failure can each have both.
 func (u *usage) isIntermittent() bool { return u.mixed >= 3 }
 
 // after returns the usage after a reading. A success ends a single failure, but not one that keeps
@@ -64,7 +65,8 @@ func (u usage) after(now time.Time, c counters, isGroupUsed bool) usage {
 		u = usage{counters: u.counters}
 	}
 	hasQueries := c.queries > u.queries
-	hasErrors := c.isLagged || c.connectErrors > u.connectErrors || (c.isShunned && isGroupUsed && !hasQueries)
+	isPassedOver := c.isShunned && isGroupUsed && !hasQueries
+	hasErrors := c.isLagged || c.connectErrors > u.connectErrors || isPassedOver
 	if hasErrors && hasQueries && !c.isLagged {
 		u.mixed++
 	}

@@ -134,8 +134,8 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 	return c.lossByRestart(from, in)
 }
 
-// writesEndedAt returns when the last proxy stopped sending writes to the old primary. If one has not
-// reported that, or if there is none, clients may have reached it until the new route.
+// writesEndedAt returns when the last proxy stopped sending writes to the old primary. If one has
+// not reported that, or if there is none, clients may have reached it until the new route.
 func (c *Cluster) writesEndedAt(in *model.Intent) time.Time {
 	routed, fenced := cmp.Or(c.FirstSeen.Route, c.Snapshot.TakenAt), in.At
 	for _, p := range c.Snapshot.Proxies {

@@ -2,11 +2,13 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -32,6 +34,39 @@ func (c *Cluster) WhyStepsFail(s *Server) []model.Refusal {
 		return t.Preflight.Obstacles
 	}
 	return []model.Refusal{refusal}
+}
+
+// FaultsOf returns each error on a server, whether Remora knows its meaning or not: those of the
+// tests, of replication, and of the last attempt at each repair for which `counts` is true.
+func (c *Cluster) FaultsOf(s *Server, counts func(*model.Attempt) bool) []model.Refusal {
+	list := slices.Clone(c.WhyStepsFail(s))
+	fault := func(remedy, format string, args ...any) {
+		list = append(list, model.Refusal{Rule: "preflight", Subject: s.Addr, Message: fmt.Sprintf(format, args...),
+			Remedy: remedy})
+	}
+	const followFinding = "`remora status -v` shows the finding for this server, and what to do"
+	switch x := s.Channel(); {
+	case x == nil:
+	case x.SQL != topology.ThreadYes && x.SQLError != "":
+		fault(followFinding, "the applier of %s has failed%s", s.Addr, phrase.Colon(Gist(x.SQLError)))
+	case x.IO != topology.ThreadYes && x.IOError != "" && c.Server(x.Source).Fresh():
+		fault(followFinding, "%s cannot receive from %s: %s", s.Addr, x.Source, x.IOError)
+	}
+	for _, t := range c.Attempts {
+		isOwn := t.Owner == model.OwnerRepair && t.Step.Target == s.Addr && slices.Contains(stepsOfFailover, t.Step.Kind)
+		if isOwn && t.Failed() && counts(&t) {
+			fault("remove the cause of this error", "the step %q has failed: %s", t.Step, t.Error)
+		}
+	}
+	return list
+}
+
+// stepsOfFailover are the repairs whose statements a failover sends too.
+var stepsOfFailover = []model.StepKind{model.Repoint, model.StartReplica, model.SetSemiSync, model.SetReadOnly}
+
+// HasFault reports whether a server has an error, or has had one in the last minute.
+func (c *Cluster) HasFault(s *Server) bool {
+	return len(c.FaultsOf(s, func(t *model.Attempt) bool { return c.Snapshot.TakenAt.Sub(t.Last) < testedFor })) > 0
 }
 
 // RecentTest is the last test of a server; nil without a recent one.

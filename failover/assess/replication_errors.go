@@ -26,8 +26,8 @@ type replicationError struct {
 }
 
 // ReplicationErrors lists the known errors of both flavors by number. Numbers above 13000 are those
-// of MySQL's error log, which the replication threads use since 8.0. For other errors of an applier,
-// see [Server.StoppedAtUnknownError].
+// of MySQL's error log, which the replication threads use since 8.0. For other errors of an
+// applier, see [Server.StoppedAtUnknownError].
 var ReplicationErrors = map[int]replicationError{
 	// The network or the source was not available.
 	1040: {startIt, "too many connections on the source"},

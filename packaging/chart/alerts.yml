@@ -4,8 +4,11 @@
 groups:
   - name: remora
     rules:
+      # Another tool is responsible for an observed cluster, and a person for a primary in a downtime.
       - alert: RemoraWritesBlocked
-        expr: max by (job, cluster) (remora_cluster_writes{possible=~"no|unknown"}) == 1
+        expr: >-
+          max by (job, cluster) (remora_cluster_writes{possible=~"no|unknown"}) == 1
+          unless on (job, cluster) (remora_cluster_observed == 1 or remora_cluster_primary_downtime == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -14,7 +17,9 @@ groups:
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
       - alert: RemoraWritesPartlyBlocked
-        expr: max by (job, cluster) (remora_cluster_writes{possible="partly"}) == 1
+        expr: >-
+          max by (job, cluster) (remora_cluster_writes{possible="partly"}) == 1
+          unless on (job, cluster) (remora_cluster_observed == 1 or remora_cluster_primary_downtime == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -22,9 +27,12 @@ groups:
           description: "`remora status {{ $labels.cluster }}` shows which ProxySQL does not send writes, and why."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 
-      # A sidecar that cannot be scraped counts as one that does not lead.
+      # A sidecar that cannot be scraped counts as one that does not lead. A fleet that only observes
+      # needs no leader at night.
       - alert: RemoraNoLeader
-        expr: max by (job) (remora_raft_is_leader or up{job="remora"} * 0) == 0
+        expr: >-
+          max by (job) (remora_raft_is_leader or up{job="remora"} * 0) == 0
+          unless min by (job) (last_over_time(remora_cluster_observed[1d])) == 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -100,7 +108,7 @@ groups:
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#warnings
 
       # Priority 5 is advice, see `remora help findings`. A downtime, a pause and a drained node silence
-      # their findings, but never the alerts about writes.
+      # their findings.
       - alert: RemoraFinding
         expr: sum by (job, cluster, code, subject) (remora_cluster_findings{priority!="5", maintenance=""}) > 0
         for: 10m

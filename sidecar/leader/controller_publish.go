@@ -124,8 +124,8 @@ func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	return decision.Examine(assess.Of(new(ctl.WithLeaderState(c))))
 }
 
-// withoutPages lowers the priority of the most urgent findings for their events, if another tool or a
-// person is responsible. It also returns their number.
+// withoutPages lowers the priority of the most urgent findings for their events, if another tool or
+// a person is responsible. It also returns their number.
 func withoutPages(c *assess.Cluster, findings []model.Finding) (list []model.Finding, calmed int) {
 	list = slices.Clone(findings)
 	for n := range list {

@@ -174,7 +174,7 @@ var rules = []rule{
 		imports: model + "sidecar/leader/history sidecar/leader/runner sidecar/leader/survey " +
 			"api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
 			"failover/replication/promotion sidecar/preflight sidecar/rescue " +
-			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial " +
+			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial internal/process " +
 			"doctor internal/hooks internal/host kv/consul raft/ledger " +
 			"kv/zookeeper internal/metric mysql mysql/probe mysql/session httpapi/peer httpapi/server proxysql sidecar/config " +
 			"sidecar/events sidecar/reporting sidecar/leader sidecar/lease sidecar/monitor " +

@@ -8,11 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/test/judge"
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// preflightTime is how long the operator waits for a preflight that says "ready".
-const preflightTime = 4 * time.Second
+const (
+	// preflightTime is how long the operator waits for a preflight that says "ready".
+	preflightTime = 4 * time.Second
+	// notReadyTime is how long a failover gets that should not work.
+	notReadyTime = 8 * time.Second
+)
 
 // isReady reports whether the status promises a failover, by a preflight that began after a time. A
 // version without preflights promises one if it shows no blocker.
@@ -30,7 +35,7 @@ func (s status) isReady(after time.Time) bool {
 // without a remedy. It reports whether it could make this test.
 func (r *run) checkReady(ctx context.Context) bool {
 	began := time.Now()
-	if r.hasNoProgress() || !r.clientsWrite(time.Time{}) || r.has(r.primary(), exclusive) {
+	if !r.mayKillPrimary() {
 		return false
 	}
 	r.cli(ctx, commandTimeout, "recovery", "ack", "main")
@@ -42,26 +47,95 @@ func (r *run) checkReady(ctx context.Context) bool {
 	}
 	h := r.history() // the kill must not excuse an earlier loss
 	h.records, _ = r.readRecords(ctx)
-	if rows, err := readRows(ctx, r.primary()); err == nil {
+	rows, err := readRows(ctx, r.primary())
+	if err == nil {
 		r.report(r.checkLoss(ctx, h, "the primary "+r.primary().Name, rows)...)
 	}
-	if !r.sample(ctx).isReady(began) {
+	said := r.sample(ctx)
+	if !said.isReady(began) {
 		return false
 	}
 	r.note("the status says that a failover would work")
 	r.apply(Ready)
-	if err := r.perform(ctx, Step{Action: "kill"}, r.primary()); err != nil {
+	outcome := r.killPrimary(ctx, r.deadline(progressTime), rows)
+	switch {
+	case outcome == "":
+		return false
+	case outcome == noWrites:
+		r.report(Violation{Ready, "no failover", fmt.Sprintf("the status was ready, but writes did not return within "+
+			"%.0f s after the primary was killed. The status said: %s", r.deadline(progressTime).Seconds(),
+			r.sample(ctx).summary())})
+	case outcome == lostRows && said.claim() == "ready":
+		r.report(Violation{Ready, "lost rows", "the status was ready without loss, but the new primary lacks rows " +
+			"that the old one had"})
+	}
+	r.countClaim(said, outcome)
+	return true
+}
+
+// checkNotReady kills the primary although Remora says that a failover would not work. If it does
+// work, the warning was false. That is counted, and is no violation.
+func (r *run) checkNotReady(ctx context.Context) bool {
+	said := r.sample(ctx)
+	if r.isRepeatable || !r.mayKillPrimary() || said.claim() != "not_ready" {
 		return false
 	}
-	for killed := time.Now(); !r.clientsWrite(killed) && sleep(ctx, time.Second/4); {
-		if time.Since(killed) > r.deadline(progressTime) {
-			r.report(Violation{Ready, "no failover", fmt.Sprintf("the status was ready, but writes did not return within "+
-				"%.0f s after the primary was killed. The status said: %s", r.deadline(progressTime).Seconds(),
-				r.sample(ctx).summary())})
-			break
+	r.note("the status says that a failover would not work")
+	rows, _ := readRows(ctx, r.primary()) // without them, no row can be missed
+	outcome := r.killPrimary(ctx, notReadyTime, rows)
+	if outcome != "" {
+		r.countClaim(said, outcome)
+	}
+	return outcome != ""
+}
+
+// The outcomes of a kill.
+const (
+	noWrites = "no writes"
+	lostRows = "writes, but rows are missing"
+	allRows  = "writes, and all rows"
+)
+
+func (r *run) mayKillPrimary() bool {
+	return !r.hasNoProgress() && r.clientsWrite(time.Time{}) && !r.has(r.primary(), exclusive)
+}
+
+// killPrimary returns the outcome; empty if the kill has failed. `rows` are those of the primary.
+func (r *run) killPrimary(ctx context.Context, patience time.Duration, rows rowSet) string {
+	if err := r.perform(ctx, Step{Action: "kill"}, r.primary()); err != nil {
+		return ""
+	}
+	for killed := time.Now(); !r.clientsWrite(killed); {
+		if !sleep(ctx, time.Second/4) {
+			return ""
+		}
+		if time.Since(killed) > patience {
+			return noWrites
 		}
 	}
-	return true
+	r.sample(ctx)
+	now, err := readRows(ctx, r.primary())
+	for token := range rows {
+		if err == nil && !now[token] {
+			return lostRows
+		}
+	}
+	return allRows
+}
+
+// claim returns the level of the readiness; empty without one.
+func (s status) claim() string {
+	if s.leader == "" || s.Readiness == nil {
+		return ""
+	}
+	return s.Readiness.Level
+}
+
+func (r *run) countClaim(said status, outcome string) {
+	r.note("after the claim %s: %s", said.claim(), outcome)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statements.Tested(judge.Claim{Level: said.claim(), Outcome: outcome}, 1)
 }
 
 func expectReadiness(ctx context.Context, r *run, c call) (undo, error) {

@@ -248,7 +248,7 @@ func (r *run) play(ctx context.Context, s Scenario) error {
 	r.endAll(ctx, slices.DeleteFunc(r.inForce(), func(e *episode) bool { return e.effect&idle == 0 }))
 	sleep(ctx, stepPause)
 	r.awaitProgress(ctx)
-	isTested := r.checkReady(ctx)
+	isTested := r.checkReady(ctx) || r.checkNotReady(ctx)
 	if r.endFaults(ctx) && !isTested && r.checkReady(ctx) {
 		r.endFaults(ctx)
 	}

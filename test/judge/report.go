@@ -2,6 +2,7 @@ package judge
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -52,6 +53,19 @@ type Report struct {
 	Counts     [kinds]Count
 	Falsehoods []Falsehood
 	Namings    []Naming
+	// Claims counts what followed when the primary was killed at the end of a run.
+	Claims map[Claim]int
+}
+
+// Claim is a level of the readiness, and the result of the failover that has tested it.
+type Claim struct{ Level, Outcome string }
+
+// Tested counts a claim.
+func (r *Report) Tested(c Claim, times int) {
+	if r.Claims == nil {
+		r.Claims = map[Claim]int{}
+	}
+	r.Claims[c] += times
 }
 
 // Confirm counts a true statement.
@@ -74,6 +88,9 @@ func (r *Report) Add(o Report) {
 		sum := &r.Counts[k]
 		sum.True, sum.Unknown, sum.False = sum.True+n.True, sum.Unknown+n.Unknown, sum.False+n.False
 	}
+	for c, times := range o.Claims {
+		r.Tested(c, times)
+	}
 	r.Falsehoods, r.Namings = append(r.Falsehoods, o.Falsehoods...), append(r.Namings, o.Namings...)
 }
 
@@ -84,6 +101,11 @@ func (r Report) String() string {
 	fmt.Fprintln(table, "STATEMENT\tTRUE\tUNKNOWN\tFALSE")
 	for k, n := range r.Counts {
 		fmt.Fprintf(table, "%s\t%d\t%d\t%d\n", Kind(k), n.True, n.Unknown, n.False)
+	}
+	table.Flush()
+	byLevel := func(x, y Claim) int { return strings.Compare(x.Level+" "+x.Outcome, y.Level+" "+y.Outcome) }
+	for _, c := range slices.SortedFunc(maps.Keys(r.Claims), byLevel) {
+		fmt.Fprintf(table, "After %s:\t%s\t%d\n", c.Level, c.Outcome, r.Claims[c])
 	}
 	table.Flush()
 

@@ -5396,6 +5396,8 @@ export interface components {
             outage?: components["schemas"]["Estimate"];
             /** @description Obstacles are the reasons why a failover would not work. */
             obstacles?: components["schemas"]["Refusal"][];
+            /** @description Evidence describes for each server and proxy on which a ready failover relies what was shown. */
+            evidence?: string[];
             /** @description Risks are the places where a condition of the promises is not met. They prevent no failover. */
             risks?: components["schemas"]["Risk"][];
             /** @description Warnings name what may become an obstacle, such as a certificate that expires soon. */
@@ -6120,6 +6122,8 @@ export interface components {
             is_compared?: boolean;
             /** @description Missing are tables of the primary that it lacks, as "DATABASE.TABLE". */
             missing?: string[];
+            /** @description Left are tables of the former primary that it has, and that the primary lacks. */
+            left?: string[];
             /** @description HasMore is true if further tables may be missing. */
             has_more?: boolean;
             /** @description Found are the sought tables that it has. */
@@ -7250,6 +7254,11 @@ export interface components {
             shunned?: boolean;
             /** @description Lagged is true if the server is shunned because of max_replication_lag. */
             lagged?: boolean;
+            /**
+             * @description IsIntermittent is true if connections have failed again and again in the last seconds, while
+             *     other statements have succeeded.
+             */
+            is_intermittent?: boolean;
         };
         /** @description Sidecar is the health of a sidecar, as the sidecar reports it. */
         TopologySidecar: {
@@ -7601,6 +7610,8 @@ export interface components {
             error?: string;
             /** @description Cause is the class of that error. */
             cause?: string;
+            /** @description AcceptsLogin is true if the probe has logged in, and only its query has timed out. */
+            accepts_login?: boolean;
             /** @description Errno is the number of the error, if the server returned one. */
             errno?: number;
             /** @description Took is how long it ran. */

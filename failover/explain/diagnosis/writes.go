@@ -299,7 +299,9 @@ func actionsInsteadOfFailover(c *assess.Cluster, first model.Refusal, held []mod
 		list := startServers(c)
 		if safe := followerActions(c, first); len(safe) > 0 {
 			list = append(list, safe...)
-		} else if len(list) == 1 { // all replicas are readable
+		} else if len(list) == 1 && first.Rule == model.RuleTooFewReplicas { // a running replica can be corrected
+			list = slices.Insert(list, 0, actionOf(first))
+		} else if len(list) == 1 {
 			list = append(list, actionOf(first))
 		}
 		return append(list, failoverActions(c)...)
@@ -488,7 +490,8 @@ func isShownClosed(c *assess.Cluster, p topology.Proxy) bool {
 
 // isUnread reports whether a sidecar has not read the writer of its proxy since its start.
 func isUnread(c *assess.Cluster, p topology.Proxy) bool {
-	return p.Mode == "" && p.Conflict == "" && (!c.Observed || p.LedgerEpoch == 0 || p.Error != "")
+	hasNoWriter := c.Observed && p.LedgerEpoch > 0 && p.Error == ""
+	return p.Mode == "" && p.Conflict == "" && !hasNoWriter
 }
 
 // isReportOutdated reports whether a proxy may use the writer although its last report does not

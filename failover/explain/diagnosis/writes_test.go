@@ -112,7 +112,7 @@ func TestWrites(t *testing.T) {
 			model.WritesUnknown,
 			"The sidecar on s3 is not reporting. Clients can write through ProxySQL on the other 2 nodes.", "check_sidecar s3"},
 		"a proxy refuses the login": {three().Proxy("s1", func(p *topology.Proxy) { p.Mode, p.LoginRefused = "", true }),
-			model.WritesPartly, "rejects", "read s1"},
+			model.WritesUnknown, "rejects", "read s1"},
 		"locked out in a failover": {three().Kill("a").Begin().Tested("b", model.ServerTest{Login: "Access denied"}),
 			model.WritesImpossible, "in progress", "read b:3306, wait"},
 		"Remora is locked out": {denied("a")(three()), model.WritesUnknown, "Access denied", "read a:3306"},

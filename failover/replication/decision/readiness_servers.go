@@ -10,7 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -22,7 +21,8 @@ import (
 // tryServers examines the servers on which the failover has a step.
 func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []model.Step) {
 	repairs := repair.WantedRepairs(c)
-	faults := func(s *assess.Server) []model.Refusal { return faultsOf(c, s, repairs) }
+	isNeeded := func(t *model.Attempt) bool { return slices.ContainsFunc(repairs, t.AppliesTo) }
+	faults := func(s *assess.Server) []model.Refusal { return c.FaultsOf(s, isNeeded) }
 	others := xslices.Filter(c.Others(), func(s *assess.Server) bool {
 		return s != ch.Best.Server && slices.ContainsFunc(steps, func(step model.Step) bool { return step.Target == s.Addr })
 	})
@@ -67,35 +67,6 @@ func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal
 
 func preflightOf(c *assess.Cluster, s *assess.Server) time.Time {
 	return cmp.Or(c.LastTest(s.Addr), &model.ServerTest{}).Preflight.At
-}
-
-// faultsOf returns each error on a server, whether Remora knows its meaning or not: those of the
-// tests, of replication, and of the last attempt at each repair that is still needed.
-func faultsOf(c *assess.Cluster, s *assess.Server, repairs []model.Step) []model.Refusal {
-	list := slices.Clone(c.WhyStepsFail(s))
-	fault := func(remedy, format string, args ...any) {
-		list = append(list, model.Refusal{Rule: "preflight", Subject: s.Addr, Message: fmt.Sprintf(format, args...),
-			Remedy: remedy})
-	}
-	const followFinding = "`remora status -v` shows the finding for this server, and what to do"
-	switch x := s.Channel(); {
-	case x == nil:
-	case x.SQL != topology.ThreadYes && x.SQLError != "":
-		fault(followFinding, "the applier of %s has failed%s", s.Addr, phrase.Colon(assess.Gist(x.SQLError)))
-	case x.IO != topology.ThreadYes && x.IOError != "" && c.Server(x.Source).Fresh():
-		fault(followFinding, "%s cannot receive from %s: %s", s.Addr, x.Source, x.IOError)
-	}
-	for _, step := range repairs {
-		if t := c.LastTry(step); step.Target == s.Addr && t.Failed() && isPartOfFailover(step) {
-			fault("remove the cause of this error", "the step %q has failed: %s", t.Step, t.Error)
-		}
-	}
-	return list
-}
-
-// isPartOfFailover reports whether a failover sends the statements of a repair too.
-func isPartOfFailover(step model.Step) bool {
-	return slices.Contains([]model.StepKind{model.Repoint, model.StartReplica, model.SetSemiSync, model.SetReadOnly}, step.Kind)
 }
 
 // describeProxies is the evidence of the proxies of the voters.

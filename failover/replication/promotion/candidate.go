@@ -56,7 +56,8 @@ type Candidate struct {
 	lag       time.Duration  // in applying what has arrived
 	lagKnown  bool
 	applyTime assess.ApplyTime
-	direct    bool   // replicates directly from the primary
+	direct    bool // replicates directly from the primary
+	hasFault  bool
 	resort    int    // 1: is in another data center, 2: in another region, as the last resort
 	lacks     string // a database of the primary that it does not have
 	// Doubt is the reason why its tables may lack what its history has; nil if there is none.
@@ -127,6 +128,7 @@ func (s *selection) candidate(server *assess.Server) *Candidate {
 	}
 	x.lag, x.lagKnown = server.ApplyLag()
 	x.applyTime, x.Doubt = server.ApplyTime(), s.WhyDoubted(server)
+	x.hasFault = s.HasFault(server)
 	x.direct = server.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)

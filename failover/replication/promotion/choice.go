@@ -291,7 +291,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
-			assess.FalseFirst(len(s.WhyStepsFail(a.Server)) > 0, len(s.WhyStepsFail(b.Server)) > 0),
+			assess.FalseFirst(a.hasFault, b.hasFault),
 			assess.FalseFirst(a.applyTime.IsStalled(), b.applyTime.IsStalled()),
 			cmp.Compare(a.excessiveCatchUp, b.excessiveCatchUp),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),

@@ -1,0 +1,156 @@
+package decision_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+// tested returns a cluster under semi-sync in which all tests have passed.
+func tested(replicas ...string) *scene.Builder {
+	b := scene.Primary("a")
+	for _, name := range replicas {
+		b.Replica(name)
+	}
+	b.SemiSync(1)
+	for _, name := range append(replicas, "a") {
+		b.Tested(name, model.ServerTest{Preflight: model.Preflight{At: scene.Noon},
+			Setup: model.ServerSetup{BootID: b.Inst(name).State.BootID(), Variables: map[string]string{"read_only": "ON"}}})
+	}
+	return b
+}
+
+func testOf(b *scene.Builder, name string) *model.ServerTest {
+	tests := b.Case.ServerTests
+	return &tests[slices.IndexFunc(tests, func(t model.ServerTest) bool { return t.Server == scene.At(name) })]
+}
+
+// drawFault gives a replica an error of any number, and reports whether it has done so.
+func drawFault(t *rapid.T, b *scene.Builder, name string) bool {
+	src, errno := scene.Source(b.Inst(name)), rapid.IntRange(1000, 14000).Draw(t, "errno")
+	switch scene.OneOf(t, "fault", "", "", "applier", "receiver", "connecting", "login", "step") {
+	case "applier":
+		scene.FailedBy(0, errno)(b, b.Inst(name))
+	case "receiver":
+		scene.FailedBy(errno, 0)(b, b.Inst(name))
+	case "connecting":
+		src.IO, src.IOErrno, src.IOError = topology.ThreadConnecting, errno, "it failed"
+	case "login":
+		testOf(b, name).Failure = "it failed"
+	case "step":
+		src.HeartbeatPeriod = topology.Duration(time.Hour)
+		b.Case.Policy.Repair.HeartbeatPeriod = true
+		for _, step := range decision.Examine(b.Assessed()).Repairs {
+			if step.Target == scene.At(name) && step.Kind == model.Repoint {
+				failed := model.StepResult{Step: step, Started: scene.Noon, Error: "an error that nobody knows"}
+				b.Case.Attempts = b.Case.Attempts.With(model.OwnerRepair, failed, nil)
+				return true
+			}
+		}
+		src.HeartbeatPeriod = scene.Source(scene.Three().Inst("b")).HeartbeatPeriod
+		return false
+	default:
+		return false
+	}
+	return true
+}
+
+// A failover needs one replica to promote and one that acknowledges. So "ready" needs two replicas
+// without an error, and names only such replicas as its evidence.
+func TestReadyNeedsServersWithoutAnError(t *testing.T) {
+	scene.CheckMany(t, 5, func(t *rapid.T) {
+		names := []string{"b", "c", "d", "e"}[:rapid.IntRange(2, 4).Draw(t, "replicas")]
+		b := tested(names...)
+		faulty := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !drawFault(t, b, name) })
+		v := decision.Examine(b.Assessed())
+		r, evidence := v.Readiness, strings.Join(v.Readiness.Evidence, "\n")
+		if hasEnough := len(names)-len(faulty) >= 2; r.IsReady() != hasEnough {
+			t.Fatalf("with errors on %v of %v: %s", faulty, names, r.Message)
+		}
+		if r.IsReady() && strings.Count(evidence, " would ") != 2 {
+			t.Fatalf("the evidence is %q", evidence)
+		}
+		for _, name := range faulty {
+			if strings.Contains(evidence, string(scene.At(name))) {
+				t.Fatalf("%s has an error, but the evidence is %q", name, evidence)
+			}
+		}
+		if !r.IsReady() && v.State == model.StateHealthy {
+			t.Fatalf("it is healthy, and %s", r.Message)
+		}
+	})
+}
+
+func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*scene.Builder)
+		want   bool
+	}{
+		"a duplicate key": {func(*scene.Builder) {}, true},
+		"a pending skip":  {func(b *scene.Builder) { scene.Source(b.Inst("b")).WillSkip = true }, false},
+		"a downtime":      {func(b *scene.Builder) { b.Downtime("b") }, false},
+		"a person's stop": {func(b *scene.Builder) { b.Manual("b", model.MoveStop, "") }, false},
+		"a MyISAM table": {func(b *scene.Builder) {
+			testOf(b, "b").Setup.OtherTables = []model.TableEngine{{Database: "d", Table: "t", Engine: "MyISAM"}}
+		}, false},
+		"unread engines": {func(b *scene.Builder) { testOf(b, "b").Setup.Unread = []string{"table_engine"} }, false},
+	} {
+		b := tested("b", "c")
+		for _, replica := range []string{"b", "c"} {
+			scene.Has("0-1-100", "0-1-90")(b, b.Inst(replica))
+			scene.FailedBy(0, 1062)(b, b.Inst(replica))
+		}
+		isRetry := func(s model.Step) bool { return s.Retry != model.NoRetry && s.Target == scene.At("b") }
+		if tt.change(b); slices.ContainsFunc(decision.Examine(b.Assessed()).Repairs, isRetry) {
+			t.Errorf("%s: it is retried while the primary works", name)
+		}
+		if got := slices.ContainsFunc(decision.Examine(b.Kill("a").Assessed()).Repairs, isRetry); got != tt.want {
+			t.Errorf("%s: the retry is %v", name, got)
+		}
+	}
+}
+
+func TestAReplicaThatWasNeverReadBlocksOnlyIfItMayAcknowledge(t *testing.T) {
+	for clients, wantsFailover := range map[int]bool{2: true, 3: false} {
+		b := tested("b", "c").Replica("d").Lists("b", "c", "d")
+		b.Inst("a").State.SemiSync.Clients = clients
+		*b.Inst("d") = topology.Server{Addr: scene.At("d"), Reach: topology.Stuck}
+		b.Case.Records = slices.DeleteFunc(b.Case.Records, func(r model.Record) bool { return r.Addr == scene.At("d") })
+		b.Case.Records = scene.RecordsAfter(&b.Case)
+		if d := decision.Examine(b.Kill("a").Assessed()).Decision; (d.Intent != nil) != wantsFailover {
+			t.Errorf("with %d semi-sync clients: %s", clients, d.Message)
+		}
+	}
+}
+
+func TestAServerThatAcceptsLoginsIsNotCalledDown(t *testing.T) {
+	for _, name := range []string{"a", "c"} {
+		b := tested("b", "c", "d").Kill(name)
+		for n := range b.Inst(name).Views {
+			v := &b.Inst(name).Views[n]
+			v.Reach, v.Failures, v.AcceptsLogin = topology.TimedOut, 10, true
+		}
+		next := decision.Examine(b.Assessed()).Next
+		text := next.Cause + scene.ActionText(next.Actions)
+		if !strings.Contains(text, "accepts logins") || strings.Contains(text, "is down") || strings.Contains(text, "Start or") {
+			t.Errorf("%s: %s", name, text)
+		}
+	}
+}
+
+func TestAProxyThatWasNotReadIsNotCalledClosed(t *testing.T) {
+	for mode, want := range map[topology.Mode]model.Possible{"": model.WritesUnknown, topology.Fenced: model.WritesPartly} {
+		b := tested("b", "c").Proxy("s1", func(p *topology.Proxy) { p.Mode, p.Writer = mode, "" })
+		if w := decision.Examine(b.Assessed()).Writes; w.Possible != want {
+			t.Errorf("with the mode %q: %+v", mode, w)
+		}
+	}
+}
