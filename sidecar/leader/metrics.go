@@ -68,7 +68,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			clusterDowntimes, siteState, upstreamLag,
+			clusterDowntimes, primaryDowntime, siteState, upstreamLag,
 			failoverBlocked, lastRecovery, lostTransactions, serverUp, serverPrimary, serverLag, serverProbe,
 			losses, readiness, failoverEstimate, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
