@@ -75,6 +75,10 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		cmd, err := m.decode(log.Data)
 		if err != nil {
+			if next != nil { // who sees the halt also sees the entries before it
+				m.publish(next)
+				next = nil
+			}
 			answers[i] = m.halt(fmt.Errorf("cannot decode Raft log entry %d: %w; if a newer version of Remora wrote "+
 				"this entry, upgrade this node", log.Index, err))
 			continue
