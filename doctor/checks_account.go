@@ -31,9 +31,12 @@ func loginAdvice(failure, key, where string) string {
 		return "Renew or correct the certificates of the server, or those in mysql.tls on " + where + "."
 	}
 	if strings.Contains(strings.ToLower(failure), "account is locked") {
-		return "Unlock the account on that server."
+		return "Unlock the account on the primary, from where that replicates. On a replica, first run `SET SESSION " +
+			"sql_log_bin = 0`, or the statement becomes an errant transaction."
 	}
-	return "If the server is new or was emptied, restore its data or create the account. If other servers refuse the " +
+	return "If the server is new or was emptied, restore its data, or create the account there with `sql_log_bin = 0`. " +
+		"If a restored dump has " +
+		"removed the accounts, `remora init accounts` prints their statements. If other servers refuse the " +
 		"login too, correct " + key + " on " + where + ", and run `remora config reload`. See " +
 		"docs/operate/security.md#change-a-password."
 }

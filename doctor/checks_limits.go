@@ -40,10 +40,13 @@ func (p *Proxy) poolOf(group int) int {
 	return p.Pools[group]
 }
 
-// compareOpenFiles assumes that each client can have a connection to a server.
+// compareOpenFiles counts the clients, and the connections to servers that they can use.
 func compareOpenFiles(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-	clients := number(p.Runtime[varClients])
-	if needed := 2*clients + spareFiles; p.OpenFiles > 0 && clients > 0 && p.OpenFiles < needed {
+	clients, pooled := number(p.Runtime[varClients]), 0
+	for group, pool := range p.Pools {
+		pooled += pool * p.Groups[group]
+	}
+	if needed := clients + min(clients, pooled) + spareFiles; p.OpenFiles > 0 && p.OpenFiles < needed {
 		add(diagnostics.Warning, "", fmt.Sprintf("Start ProxySQL with a limit of at least %d, for example with "+
 			"LimitNOFILE in its unit. Or lower %s.", needed, varClients),
 			"ProxySQL may open only %d files, but %s is %d", p.OpenFiles, varClients, clients)

@@ -132,7 +132,7 @@ func (c *Cluster) report(r model.Risk, advise adviser, add adder) {
 	advise(c, s, r, h)
 	if x, ok := condition.ExceptionFor(r); ok && h.severity == diagnostics.Error {
 		h.advice.Text = strings.TrimSpace(fmt.Sprintf("%s To accept the risk instead, add `{condition: %s, name: %q}` to "+
-			"`exceptions` in the policy.", h.advice.Text, x.Condition, x.Name))
+			"`exceptions` in the policy, and run `remora config apply`.", h.advice.Text, x.Condition, x.Name))
 	}
 }
 
@@ -189,6 +189,9 @@ func adviseSyncing(c *Cluster, s *Server, r model.Risk, h *hit) {
 		h.advice.Text += " To let Remora set it after each start, run `remora cluster manage " + c.Name + "`."
 	}
 	h.onServer(s.Addr, s.setting(r.Item, "1"))
+	if r.Item == "innodb_flush_log_at_trx_commit" && !s.MaySetFlushLog { // only an administrator can
+		h.fix = nil
+	}
 }
 
 func adviseSemiSyncAtStart(_ *Cluster, s *Server, r model.Risk, h *hit) {

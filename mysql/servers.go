@@ -38,13 +38,15 @@ type Servers struct {
 	cancel   context.CancelFunc
 	acts     sync.WaitGroup
 	lost     lostStatements
-	refusals sync.Map     // by address: the last [accountRefusal]
-	closed   sync.Map     // by address: the [closedEvents]
-	setups   sync.Map     // by address: the [setupMemory]
-	kept     keptSessions // for heartbeats
-	held     keptSessions // for steps, see Hold
-	upstream keptSessions // see ReadUpstream
-	turns    sync.Map     // by address, see takeTurn
+	refusals sync.Map // by address: the last [accountRefusal]
+	// accountVersions has a string for each address, see [Servers.noteAccounts].
+	accountVersions sync.Map
+	closed          sync.Map     // by address: the [closedEvents]
+	setups          sync.Map     // by address: the [setupMemory]
+	kept            keptSessions // for heartbeats
+	held            keptSessions // for steps, see Hold
+	upstream        keptSessions // see ReadUpstream
+	turns           sync.Map     // by address, see takeTurn
 }
 
 // NewServers returns an executor. The configuration must be complete. The log contains details,

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
@@ -41,8 +43,11 @@ func (s *Servers) Login(ctx context.Context, addr topology.Addr, replication boo
 func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, writes bool) model.ServerTest {
 	found := model.ServerTest{Server: addr, At: time.Now()}
 	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
-		if replication {
-			passwords := a.passwords(ctx)
+		var passwords []password
+		if replication || writes {
+			passwords = a.passwords(ctx)
+		}
+		if hasChanged := writes && s.noteAccounts(addr, passwords); replication || hasChanged {
 			found.Replication, found.Untested = a.testReplicationAccount(ctx, passwords, writes)
 			found.Preflight = a.runPreflight(ctx, found.At, passwords)
 		}
@@ -75,6 +80,18 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		}
 	}
 	return found
+}
+
+// noteAccounts reports whether Remora's accounts on a server differ from those at the last test.
+// The last preflight then proves nothing.
+func (s *Servers) noteAccounts(addr topology.Addr, passwords []password) bool {
+	if passwords == nil {
+		return false
+	}
+	versions := slices.Sorted(slices.Values(xslices.Map(passwords, func(p password) string { return p.user + p.version })))
+	now := strings.Join(versions, " ")
+	before, isKnown := s.accountVersions.Swap(addr, now)
+	return isKnown && before != now
 }
 
 // refusedLogIn returns why a server refuses an account; empty for other errors.

@@ -42,7 +42,9 @@ func (s *Sidecar) ExamineNode(ctx context.Context) (doctor.Node, error) {
 				p.Error += ". This node has never reached its ProxySQL at " + s.cfg.ProxySQL.Admin +
 					"; check proxysql.admin"
 			}
-			p.OpenFiles = process.OpenFilesLimit("proxysql")
+			if s.cfg.ProxySQL.IsLocal() {
+				p.OpenFiles = process.OpenFilesLimit("proxysql")
+			}
 			n.Proxy = &p
 		})
 	}

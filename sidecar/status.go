@@ -300,7 +300,8 @@ func serverStatus(inst topology.Server, route topology.Route, now time.Time) api
 	is := api.ServerStatus{
 		Addr: inst.Addr, Reach: inst.Reach, Role: "unknown", Observers: watchersOf(inst.Views, now),
 	}
-	if inst.AcceptsLogins() {
+	isReplaced := slices.ContainsFunc(inst.Views, func(v topology.View) bool { return v.Reach == topology.Replaced })
+	if inst.AcceptsLogins() || (inst.Reach == topology.Down && isReplaced) {
 		is.Reach = topology.Stuck
 	}
 	if inst.Addr == route.Writer {

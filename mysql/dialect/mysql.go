@@ -63,7 +63,8 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 			" ON e.FROM_USER = h.name AND e.FROM_HOST = h.host) SELECT * FROM holder) a",
 		Passwords: "SELECT name, IF(days > 0, changed + days * 86400, 0) AS expires, version, most, hourly FROM (SELECT" +
 			" max_connections + max_questions AS hourly," +
-			" User AS name, CRC32(CONCAT(HEX(authentication_string), account_locked, password_expired)) AS version," +
+			" User AS name, CRC32(CONCAT(HEX(authentication_string), account_locked, password_expired," +
+			" ssl_type, Repl_slave_priv, HEX(Host))) AS version," +
 			" UNIX_TIMESTAMP(password_last_changed) AS changed, IFNULL(password_lifetime, @@default_password_lifetime) AS days," +
 			" IFNULL(User_attributes->>'$.Password_locking.failed_login_attempts', 0) AS most" +
 			" FROM mysql.user WHERE User IN (%s)) a",

@@ -411,3 +411,9 @@ func CheckNode(n Node) (err error) {
 	})
 	return err
 }
+
+// IsLocal reports whether the admin interface has a loopback address.
+func (p *ProxySQL) IsLocal() bool {
+	host, _, _ := net.SplitHostPort(p.Admin)
+	return isLoopback(host)
+}

@@ -264,6 +264,7 @@ func (t *Tests) read(ctx context.Context, cluster string, a topology.Addr, o tes
 	defer cancel()
 	withPreflight := o.isForced || last.Value.isPreflightDue(time.Now(), interval)
 	r := result{ServerTest: test(ctx, a, withPreflight), hasWrites: o.writes}
+	withPreflight = withPreflight || !r.Preflight.At.IsZero() // the test adds it after a change of the accounts
 	r.hasPreflight, r.isLate = withPreflight && r.Login+r.Failure == "", ctx.Err() != nil
 	if t.viewOf(a).Reach != topology.Answered { // a failed login is news only while the probes work
 		r.Failure = ""

@@ -17,7 +17,7 @@ import (
 
 // labSettings are the expected warnings of the doctor for every lab fleet. The servers are small
 // and do not start replication automatically, and the accounts and proxies are set up for tests.
-var labSettings = []string{"replica_start", "proxy_hold_time"}
+var labSettings = []string{"replica_start", "proxy_hold_time", "proxy_pools"}
 
 // TestAFleetIsWell runs the doctor on a fleet that is healthy except for the lab's settings. Then
 // it misconfigures a server and a proxy, which --fix repairs.

@@ -44,7 +44,7 @@ func newSite(t *testing.T, argsOfDB1 ...string) *site {
 	must(t, err)
 	s.hosts = network.Hosts[:3]
 	s.db, err = s.lab.Topology(ctx, fleet.AsInTheTutorial(lab.Spec{Hosts: network.Hosts[3:],
-		ServerArgs: map[int][]string{1: argsOfDB1}}))
+		Server: lab.ServerOptions{MaxConnections: 3100}, ServerArgs: map[int][]string{1: argsOfDB1}}))
 	must(t, err)
 	must(t, s.db.Primary().Exec(ctx, "DROP USER remora@'%'"))
 	var clients []string

@@ -82,7 +82,7 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	case b != nil && b.IsLocked:
 		return []advice.Action{findLock(s.Addr)}
 	case s.SilentFor() != nil:
-		return []advice.Action{repairConnection(s, s.Channel())}
+		return []advice.Action{repairConnection(c, s, s.Channel())}
 	case tooFewAppliers(c, s) > 0:
 		return []advice.Action{advice.AddAppliers.On(s.Addr)}
 	}

@@ -77,7 +77,7 @@ var replicaProblems = []Problem{
 				return []advice.Action{reviewSaved(c, s.Addr), advice.Discard.On(s.Addr), advice.Clone.On(s.Addr),
 					advice.ForceClone.On(s.Addr)}
 			}
-			if !needsClone(c, s) {
+			if !needsClone(c, s) || haveAllStoppedAlike(c, s) {
 				return []advice.Action{repairReplication(c, s)}
 			}
 			return []advice.Action{repairReplication(c, s), advice.Clone.On(s.Addr), advice.ForceClone.On(s.Addr)}
@@ -279,9 +279,23 @@ func repairReplication(c *assess.Cluster, s *assess.Server) advice.Action {
 		return startReplication(c, s)
 	case !repair.NeedsRepairByHand(c, s, stops) && repair.WhyNotRestart(c, s, src) == nil:
 		return advice.Wait.Now().Saying("Remora is restarting replication")
+	case haveAllStoppedAlike(c, s):
+		return read(stoppedPage, s.Addr).Saying("compare the rows of primary %s with those of the replicas. All replicas "+
+			"have stopped at the same transaction, so the primary may be the one that differs. Do not skip the transaction",
+			c.PrimaryAddr)
 	default:
 		return read(stoppedPage, s.Addr).Saying("find the cause of the error. Do not skip the transaction")
 	}
+}
+
+// haveAllStoppedAlike reports whether several replicas exist, and all have failed like this one. A
+// clone would then replace the data on which they agree.
+func haveAllStoppedAlike(c *assess.Cluster, s *assess.Server) bool {
+	isOther := func(o *assess.Server) bool {
+		return !o.Fresh() || !o.CannotApply() || o.Channel().SQLErrno != s.Channel().SQLErrno ||
+			!o.Executed.Set().Equal(s.Executed.Set())
+	}
+	return len(c.DirectReplicas) > 1 && s.CannotApply() && !slices.ContainsFunc(c.DirectReplicas, isOther)
 }
 
 // describeStop describes which error stopped a channel, in the words of the server.

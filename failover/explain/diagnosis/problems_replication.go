@@ -31,7 +31,7 @@ var replicationProblems = []Problem{
 		Priority: broken, Title: "SUBJECT {is|are} not connected to {its|their} source",
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
 			s := c.Server(h.server)
-			return []advice.Action{repairConnection(s, channelInCluster(c, s))}
+			return []advice.Action{repairConnection(c, s, channelInCluster(c, s))}
 		},
 		causes: shows(topology.CauseNotReceiving),
 		match:  failingToConnect,

@@ -95,7 +95,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		case failsToConnect(c, s):
 			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", s.Addr,
 				s.ChannelTo(c.PrimaryAddr).IOError)))
-			actions = append(actions, repairConnection(s, s.ChannelTo(c.PrimaryAddr)))
+			actions = append(actions, repairConnection(c, s, s.ChannelTo(c.PrimaryAddr)))
 		case !s.Receives(c.PrimaryAddr):
 			silent = append(silent, s.Addr)
 		}
@@ -123,7 +123,11 @@ func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
 }
 
 // repairConnection proposes what to do about a replica that cannot connect to its running source.
-func repairConnection(s *assess.Server, src *assess.Channel) advice.Action {
+func repairConnection(c *assess.Cluster, s *assess.Server, src *assess.Channel) advice.Action {
+	if t := c.RecentTest(src.Source); t != nil && t.Replication != "" {
+		return read(stoppedPage, src.Source).Saying("correct the replication account on %s, which refuses it: %s",
+			src.Source, t.Replication)
+	}
 	return read(unreachablePage, s.Addr).Saying("find out why the replica receives nothing from %s", src.Addr)
 }
 

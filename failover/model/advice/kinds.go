@@ -126,7 +126,8 @@ var kinds = []Info{
 	{Kind: AttachReplica, IsForMany: true, Text: "When nobody works on SERVER any more, let it replicate again.",
 		Command: "remora replica attach SERVER"},
 	{Kind: ConfirmData, Cost: CanLoseData, Page: "docs/on-call/replication.md#a-doubted-server",
-		Text:    "Compare the rows of SERVER with those of another server. If nothing is missing, confirm that.",
+		Text: "Compare the rows of SERVER with those of another server. If they differ, copy the rows or rebuild the " +
+			"server. If nothing is missing, confirm that.",
 		Command: "remora server confirm-data CLUSTER SERVER"},
 	{Kind: Rejoin, Text: "Make SERVER a replica again. It keeps its data.", Command: "remora server rejoin CLUSTER SERVER"},
 	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",

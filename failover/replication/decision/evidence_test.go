@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -112,8 +113,24 @@ func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
 		if tt.change(b); slices.ContainsFunc(decision.Examine(b.Assessed()).Repairs, isRetry) {
 			t.Errorf("%s: it is retried while the primary works", name)
 		}
-		if got := slices.ContainsFunc(decision.Examine(b.Kill("a").Assessed()).Repairs, isRetry); got != tt.want {
+		c := b.Kill("a").Assessed()
+		if got := slices.ContainsFunc(repair.WhilePrimaryIsSuspect(c, decision.Examine(c).Repairs), isRetry); got != tt.want {
 			t.Errorf("%s: the retry is %v", name, got)
+		}
+	}
+}
+
+func TestReplicasThatAgreeAreNotReplaced(t *testing.T) {
+	for failed, wantsClone := range map[string]bool{"b": true, "b c": false} {
+		b := tested("b", "c")
+		b.Case.Policy.Clone.Command = "copy"
+		for name := range strings.FieldsSeq(failed) {
+			scene.Has("0-1-100", "0-1-90")(b, b.Inst(name))
+			scene.FailedBy(0, 1062)(b, b.Inst(name))
+		}
+		text := scene.ActionText(decision.Examine(b.Assessed()).Next.Actions)
+		if strings.Contains(text, "--clone") != wantsClone || strings.Contains(text, "the one that differs") == wantsClone {
+			t.Errorf("after an error on %s: %s", failed, text)
 		}
 	}
 }

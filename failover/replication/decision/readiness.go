@@ -91,6 +91,9 @@ func (x *preflight) result() model.Readiness {
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, say.PreflightUnfinished)
 	}
+	if why := x.whyApplierIsUnproved(); why != nil {
+		return model.NewReadiness(model.ReadinessUnknown, why.String())
+	}
 	return condition.Readiness(x.Cluster, x.risks, x.Server(x.target))
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -57,12 +58,26 @@ func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal
 	if at := preflightOf(x.Cluster, s); at.Before(x.testedAt) {
 		x.testedAt = at
 	}
-	account := "the replication account logs in"
+	account := "the replication account has logged in"
 	if t := x.LastTest(s.Addr); t != nil && t.Untested != "" {
 		account = "the replication account could not be tested"
 	}
-	x.evidence = append(x.evidence, fmt.Sprintf("%s %s: Remora logs in with all privileges, %s, and neither its "+
-		"replication nor a step there has an error", s.Addr, role, account))
+	x.evidence = append(x.evidence, fmt.Sprintf("%s %s: in the last preflight, Remora had all privileges, and %s. "+
+		"Neither its replication nor a step there has an error", s.Addr, role, account))
+}
+
+// whyApplierIsUnproved returns for how long the future primary has applied nothing, unless a lock
+// explains that, whose session the failover would end. A full disk looks like a large transaction.
+func (x *preflight) whyApplierIsUnproved() *reason.Reason {
+	const longest = 5 * time.Second
+	applying := x.Server(x.target).ApplyTime()
+	if applying.StalledFor.D() < longest {
+		return nil
+	}
+	if b, t := x.BlockageOf(x.target), x.RecentTest(x.target); (b != nil && b.IsLocked) || (t != nil && t.IsLocked) {
+		return nil
+	}
+	return applying.WhyUnknown
 }
 
 func preflightOf(c *assess.Cluster, s *assess.Server) time.Time {

@@ -83,6 +83,12 @@ func TestReadiness(t *testing.T) {
 			both(model.ServerTest{Databases: []string{"mysql"}})(b)
 			tested("a", model.ServerTest{Databases: []string{"mysql", "shop"}})(b)
 		}, model.ReadyWithoutLoss, "", 1},
+		"the appliers make no progress": {func(b *scene.Builder) {
+			for _, name := range []string{"b", "c"} {
+				scene.Has("0-1-100", "0-1-90")(b, b.Inst(name))
+				b.Inst(name).State.Applier.StalledFor = topology.Duration(time.Minute)
+			}
+		}, model.ReadinessUnknown, "b:3306", 0},
 		"a proxy allows no connection": {func(b *scene.Builder) {
 			b.Case.Snapshot.Proxies[0].Rows = []topology.Row{{Name: scene.At("b"), Writer: true}}
 		}, model.NotReady, "no connection", 0},

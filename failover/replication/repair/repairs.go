@@ -42,7 +42,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 	steps := append(syncingRepairs(c), keepSyncing(c)...)
 	add := func(s model.Step, wanted bool) {
 		if wanted {
-			s.BlocksWrites = commitsWaitFor(c, s)
+			s.BlocksWrites = commitsWaitFor(c, s) || reattachesForFailover(c, s)
 			steps = append(steps, s)
 		}
 	}
@@ -132,6 +132,18 @@ func commitsWaitFor(c *assess.Cluster, s model.Step) bool {
 		return false
 	}
 	return tried.Failed() && tried.Solution == ""
+}
+
+// reattachesForFailover reports whether a repair moves a replica to a primary that cannot commit,
+// and no other replica follows that primary. Only then can a failover replace it. So writes wait
+// for this replica, and a lock there must not keep it at its old source.
+func reattachesForFailover(c *assess.Cluster, s model.Step) bool {
+	if s.Kind != model.Repoint || c.Resolve(s.Source) != c.PrimaryAddr || !c.CannotCommit() {
+		return false
+	}
+	r := c.Server(s.Target)
+	isCandidate := !r.IsDelayed() && !r.MultiSource() && c.Policy.Failover == policy.Automatic
+	return isCandidate && len(c.Under(c.PrimaryAddr)) == 0
 }
 
 // undoesMove reports whether a repair would disturb an operator's move, or start a replica that an

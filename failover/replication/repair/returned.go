@@ -12,7 +12,8 @@ import (
 // WhilePrimaryIsSuspect selects the repairs that cannot wait for an unavailable primary.
 func WhilePrimaryIsSuspect(c *assess.Cluster, repairs []model.Step) []model.Step {
 	return xslices.Filter(repairs, func(step model.Step) bool {
-		return step.Kind == model.RestoreSyncing || PreparesFollower(c, step) || closesWithoutPrimary(c, step)
+		preparesFailover := step.Retry != model.NoRetry || reattachesForFailover(c, step) || PreparesFollower(c, step)
+		return step.Kind == model.RestoreSyncing || preparesFailover || closesWithoutPrimary(c, step)
 	})
 }
 
