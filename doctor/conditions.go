@@ -189,7 +189,7 @@ func adviseSyncing(c *Cluster, s *Server, r model.Risk, h *hit) {
 		h.advice.Text += " To let Remora set it after each start, run `remora cluster manage " + c.Name + "`."
 	}
 	h.onServer(s.Addr, s.setting(r.Item, "1"))
-	if r.Item == "innodb_flush_log_at_trx_commit" && !s.MaySetFlushLog { // only an administrator can
+	if r.Item == "innodb_flush_log_at_trx_commit" && s.mariadb() && !s.MaySetFlushLog { // only an administrator can
 		h.fix = nil
 	}
 }

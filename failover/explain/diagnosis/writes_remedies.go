@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,13 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 	actions := correctLogIn(c, in.To)
 	if len(stages) == 0 {
 		return impossible(cause, append(actions, advice.Wait.Now())...)
+	}
+	if to := c.Server(in.To); to.Fresh() && to.IsReplica() {
+		x := to.Channel()
+		if x.IO != topology.ThreadYes && x.IOError != "" && x.Source != in.From && c.Server(x.Source).Fresh() {
+			cause += " " + phrase.Sentence(fmt.Sprintf("%s cannot fetch transactions from %s: %s", to.Addr, x.Source, x.IOError))
+			actions = append(actions, repairConnection(c, to, x))
+		}
 	}
 	if server := Applying(c, stages[0]); server != nil {
 		wait := advice.Wait.On(server.Addr).Saying("writes return by themselves when %s has applied its relay log", server.Addr)

@@ -38,6 +38,7 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 			assess.FalseFirst(preflightOf(c, a).IsZero(), preflightOf(c, b).IsZero()))
 	})
 	for _, s := range others {
+		x.tryAsDonor(s)
 		switch {
 		case needed > 0 && slices.Contains(ch.Followers(), s.Addr):
 			needed--
@@ -49,6 +50,18 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 				x.warnings = append(x.warnings, no.Message)
 			}
 		}
+	}
+}
+
+// tryAsDonor examines a replica that acknowledges commits. It may be the only one with the last of
+// them, and the future primary must then log in there.
+func (x *preflight) tryAsDonor(s *assess.Server) {
+	t, acks := x.RecentTest(s.Addr), s.Record.Acks
+	acknowledges := x.Policy.Durability == policy.SemiSync && acks.May && acks.Until == nil
+	if acknowledges && t != nil && t.Replication != "" {
+		x.add(model.Refusal{Rule: "preflight", Subject: s.Addr, Remedy: "follow the advice of `remora doctor`",
+			Message: fmt.Sprintf("%s may be the only replica with the last commit, and it refuses the replication "+
+				"account: %s", s.Addr, t.Replication)})
 	}
 }
 

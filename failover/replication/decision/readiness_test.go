@@ -83,6 +83,8 @@ func TestReadiness(t *testing.T) {
 			both(model.ServerTest{Databases: []string{"mysql"}})(b)
 			tested("a", model.ServerTest{Databases: []string{"mysql", "shop"}})(b)
 		}, model.ReadyWithoutLoss, "", 1},
+		"a possible donor refuses the replication account": {tested("b", model.ServerTest{Replication: "locked"}),
+			model.NotReady, "only replica with the last commit", 0},
 		"the appliers make no progress": {func(b *scene.Builder) {
 			for _, name := range []string{"b", "c"} {
 				scene.Has("0-1-100", "0-1-90")(b, b.Inst(name))
