@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader/history"
 	"github.com/remora-ha/remora/test/fake"
+	"github.com/remora-ha/remora/test/scene"
 )
 
 func withoutFailovers(s *stage) {
@@ -187,4 +188,27 @@ func TestARepeatedOutageIsCountedAndMergedUnlessItLosesData(t *testing.T) {
 			t.Errorf("%v outages were counted, want 3", n)
 		}
 	})
+}
+
+func TestAPrimaryThatReturnsDoesNotHideItsDeath(t *testing.T) {
+	for _, code := range []model.Code{"UnreachableMaster", "PrimaryStuck", "PrimaryTooManyConnections"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, policy.Hooks{})
+			ctl, _ := s.lead(1)
+			o := history.Outages{Cluster: "main", Log: ctl.Log, Proposer: ctl.Proposer, Raft: ctl.Ports.Consensus}
+			c := scene.Three().With(func(in *model.Input) { in.NextID = s.main().NextID() }).Assessed()
+			c.Snapshot.Cluster = "main"
+			outage := func(state model.State, code model.Code) *model.Examination {
+				v := &model.Examination{State: state, Findings: []model.Finding{{Code: code, Server: c.PrimaryAddr}}}
+				v.Writes.Possible = model.WritesImpossible
+				return v
+			}
+			o.Note(t.Context(), c, outage(model.StateWriterDown, "DeadMaster"))
+			o.Note(t.Context(), c, outage(model.StateWritesBlocked, code))
+			o.Note(t.Context(), c, &model.Examination{State: model.StateHealthy})
+			if list := s.main().Recoveries; len(list) != 1 || list[0].Intent.Code != "DeadMaster" {
+				t.Errorf("after %s, the history is %+v", code, list)
+			}
+		})
+	}
 }

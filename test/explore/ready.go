@@ -135,7 +135,7 @@ func (r *run) countClaim(said status, outcome string) {
 	r.note("after the claim %s: %s", said.claim(), outcome)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.statements.Tested(judge.Claim{Level: said.claim(), Outcome: outcome}, 1)
+	r.statements.Tested(judge.NewClaim(said.claim(), outcome), 1)
 }
 
 func expectReadiness(ctx context.Context, r *run, c call) (undo, error) {

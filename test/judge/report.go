@@ -58,7 +58,10 @@ type Report struct {
 }
 
 // Claim is a level of the readiness, and the result of the failover that has tested it.
-type Claim struct{ Level, Outcome string }
+type Claim string
+
+// NewClaim returns the columns of a claim in the report.
+func NewClaim(level, outcome string) Claim { return Claim(level + ":\t" + outcome) }
 
 // Tested counts a claim.
 func (r *Report) Tested(c Claim, times int) {
@@ -103,9 +106,8 @@ func (r Report) String() string {
 		fmt.Fprintf(table, "%s\t%d\t%d\t%d\n", Kind(k), n.True, n.Unknown, n.False)
 	}
 	table.Flush()
-	byLevel := func(x, y Claim) int { return strings.Compare(x.Level+" "+x.Outcome, y.Level+" "+y.Outcome) }
-	for _, c := range slices.SortedFunc(maps.Keys(r.Claims), byLevel) {
-		fmt.Fprintf(table, "After %s:\t%s\t%d\n", c.Level, c.Outcome, r.Claims[c])
+	for _, c := range slices.Sorted(maps.Keys(r.Claims)) {
+		fmt.Fprintf(table, "After %s\t%d\n", c, r.Claims[c])
 	}
 	table.Flush()
 

@@ -30,6 +30,8 @@ type Outages struct {
 
 	open *ledger.Decline // the current outage; nil if there is none
 	run  string          // of the primary, before that outage
+	// wasDead is true if the cause of the current outage is a dead primary.
+	wasDead bool
 	// suppressed is true if the history has the failover that a pause suppresses now.
 	suppressed bool
 }
@@ -38,21 +40,21 @@ type Outages struct {
 func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examination) {
 	o.noteSuppressed(ctx, c, v)
 	in, why := decision.OutageOf(c, v)
+	isDead := v.State == model.StateWriterDown
 	switch {
 	case c.Intent != nil, o.open != nil && o.open.Intent.From != c.Snapshot.Route.Writer:
 		o.open = nil // the history will contain the recovery
 	case in != nil && o.open == nil:
-		o.open = &ledger.Decline{Intent: *in, Error: why}
+		o.open, o.wasDead = &ledger.Decline{Intent: *in, Error: why}, isDead
 		o.run = ""
 		if c.Primary.WasRead() {
 			o.run = c.Primary.BootID()
 		}
-	case in != nil && hidesLoss(in, &o.open.Intent): // the earlier finding stays
-	case in != nil && in.Code == "" && o.open.Intent.Code != "": // a restarted primary is read-only for a moment
+	case in != nil && o.keepsCause(in, isDead):
 	case in != nil: // the first finding of a new leader may be incomplete
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed
-		o.open = &ledger.Decline{Intent: *in, Error: why}
+		o.open, o.wasDead = &ledger.Decline{Intent: *in, Error: why}, isDead
 	case o.open != nil && haveWritesReturned(c, v):
 		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
 			o.open.Lost = []model.LostPart{{Set: lost, Precision: model.LossEstimated, Message: fmt.Sprintf(
@@ -112,9 +114,18 @@ func repeats(in *model.Intent, last *model.Recovery) bool {
 	return in.Code == last.Intent.Code && in.At.Sub(last.EndedAt) < hookrun.DetectAgain && len(last.Lost) == 0
 }
 
-// hidesLoss reports whether only the earlier of two outages reports a possible loss of commits.
-func hidesLoss(later, earlier *model.Intent) bool {
-	return earlier.Code == model.CodeRestartedUnsynced && later.Code != earlier.Code
+// keepsCause reports whether the cause of the current outage says more than a later one. A possible
+// loss of commits says most, and a death comes next: a primary that returns looks unreachable, full
+// or read-only for a moment.
+func (o *Outages) keepsCause(later *model.Intent, isDead bool) bool {
+	switch earlier := o.open.Intent.Code; {
+	case later.Code == model.CodeRestartedUnsynced:
+		return false
+	case earlier == model.CodeRestartedUnsynced, o.wasDead && !isDead:
+		return true
+	default:
+		return later.Code == "" && earlier != ""
+	}
 }
 
 // lastOf returns the newest record of the same kind and primary. It ignores the other records of
