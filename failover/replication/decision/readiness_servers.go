@@ -45,6 +45,8 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 			x.relyOn(s, "would acknowledge commits", faults(s))
 		case ch.Donor != nil && s == ch.Donor.Server && !ch.Best.Receives(c.PrimaryAddr):
 			x.relyOn(s, "would send its transactions", faults(s))
+		case x.mayHaveLastCommit(s) && s.Receives(x.PrimaryAddr) && s.Channel().SQLError != "":
+			x.relyOn(s, "may have to send the last commit", faults(s))
 		default: // findings report the state of its replication
 			for _, no := range c.WhyStepsFail(s) {
 				x.warnings = append(x.warnings, no.Message)
@@ -53,12 +55,15 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 	}
 }
 
-// tryAsDonor examines a replica that acknowledges commits. It may be the only one with the last of
-// them, and the future primary must then log in there.
+// mayHaveLastCommit reports whether a replica acknowledges commits. It may be the only one with the
+// last of them. It must then apply that commit, and the future primary must log in there.
+func (x *preflight) mayHaveLastCommit(s *assess.Server) bool {
+	return x.Policy.Durability == policy.SemiSync && s.Record.Acks.May && s.Record.Acks.Until == nil
+}
+
+// tryAsDonor examines whether the future primary could fetch the last commit from a replica.
 func (x *preflight) tryAsDonor(s *assess.Server) {
-	t, acks := x.RecentTest(s.Addr), s.Record.Acks
-	acknowledges := x.Policy.Durability == policy.SemiSync && acks.May && acks.Until == nil
-	if acknowledges && t != nil && t.Replication != "" {
+	if t := x.RecentTest(s.Addr); x.mayHaveLastCommit(s) && t != nil && t.Replication != "" {
 		x.add(model.Refusal{Rule: "preflight", Subject: s.Addr, Remedy: "follow the advice of `remora doctor`",
 			Message: fmt.Sprintf("%s may be the only replica with the last commit, and it refuses the replication "+
 				"account: %s", s.Addr, t.Replication)})

@@ -70,6 +70,10 @@ func TestReadiness(t *testing.T) {
 				Tested("d", model.ServerTest{Preflight: model.Preflight{At: scene.Noon}})
 		},
 			model.ReadyWithoutLoss, "", 1},
+		"the applier of a third acknowledger has failed": {func(b *scene.Builder) {
+			b.Replica("d", scene.SQLError("an unknown error")).SemiSync(1).
+				Tested("d", model.ServerTest{Preflight: model.Preflight{At: scene.Noon}})
+		}, model.NotReady, "the applier of d:3306 has failed", 0},
 		"a backup locks both replicas": {both(model.ServerTest{Write: "a lock", IsLocked: true}),
 			model.ReadyWithoutLoss, "", 1},
 		"writes fail on both replicas": {both(model.ServerTest{Write: "disk full"}), model.NotReady, "disk full", 0},
