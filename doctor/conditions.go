@@ -160,9 +160,15 @@ func adviseBinaryLog(_ *Cluster, s *Server, r model.Risk, h *hit) {
 	}
 }
 
-func adviseRows(_ *Cluster, _ *Server, _ model.Risk, h *hit) {
+func adviseRows(_ *Cluster, s *Server, _ model.Risk, h *hit) {
 	h.advice.Text = "The change affects only new sessions. Also set `binlog_format = ROW` in the server's option file."
-	h.run(diagnostics.SetVariables, diagnostics.OnServer, "SET GLOBAL binlog_format = 'ROW'")
+	rows := model.Setting{Method: model.SetGlobal, Name: "binlog_format", Value: "ROW"}
+	if s.mariadb() {
+		h.onServer(s.Addr, rows)
+	} else { // MySQL refuses the change while an applier runs
+		h.configureApplier(s, rows)
+	}
+	h.fix = nil // a person decides, because applications may depend on the format
 }
 
 func adviseReadOnly(_ *Cluster, s *Server, r model.Risk, h *hit) {

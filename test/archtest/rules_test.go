@@ -243,7 +243,7 @@ var rules = []rule{
 			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
 			"github.com/prometheus/client_golang",
-		tests: "proxysql test/fake github.com/prometheus/common",
+		tests: "proxysql test/fake test/scene github.com/prometheus/common",
 	},
 	{
 		pkg: "sidecar/lease",

@@ -156,7 +156,7 @@ func (x *conditionLab) breaches() map[string]breach {
 			x.restart(x.replica)
 		}},
 		condition.BinaryLog:    inOptionFile("_updates = ON", spelled.Replace("--log-slave-updates=0")),
-		condition.BinlogFormat: {do: func() { x.sql(x.replica, "SET GLOBAL binlog_format = 'STATEMENT'") }},
+		condition.BinlogFormat: {do: func() { x.restart(x.replica, "--binlog-format=STATEMENT") }},
 		condition.BinlogFilters: {do: func() {
 			x.release()
 			x.restartPrimary("--binlog-ignore-db=other")

@@ -65,7 +65,8 @@ func drawFault(t *rapid.T, b *scene.Builder, name string) bool {
 }
 
 // A failover needs one replica to promote and one that acknowledges. So "ready" needs two replicas
-// without an error, and names only such replicas as its evidence.
+// without an error, and names only such replicas as its evidence. Any replica that receives may
+// have the only copy of a commit, so it must be able to apply it.
 func TestReadyNeedsServersWithoutAnError(t *testing.T) {
 	scene.CheckMany(t, 5, func(t *rapid.T) {
 		names := []string{"b", "c", "d", "e"}[:rapid.IntRange(2, 4).Draw(t, "replicas")]
@@ -73,7 +74,8 @@ func TestReadyNeedsServersWithoutAnError(t *testing.T) {
 		faulty := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !drawFault(t, b, name) })
 		v := decision.Examine(b.Assessed())
 		r, evidence := v.Readiness, strings.Join(v.Readiness.Evidence, "\n")
-		if hasEnough := len(names)-len(faulty) >= 2; r.IsReady() != hasEnough {
+		canApply := !slices.ContainsFunc(names, func(name string) bool { return scene.Source(b.Inst(name)).SQLError != "" })
+		if hasEnough := len(names)-len(faulty) >= 2; r.IsReady() != (hasEnough && canApply) {
 			t.Fatalf("with errors on %v of %v: %s", faulty, names, r.Message)
 		}
 		if r.IsReady() && strings.Count(evidence, " would ") != 2 {
