@@ -307,7 +307,8 @@ var rules = []rule{
 	{
 		pkg: "test/explore",
 		imports: "api failover/model failover/model/advice failover/model/topology httpapi/access test/judge test/lab " +
-			"test/workload github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync gopkg.in/yaml.v3",
+			"test/workload github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync " +
+			"golang.org/x/sys gopkg.in/yaml.v3",
 		tests: "failover/model/gtid",
 	},
 	{pkg: "test/explore/cmd/explore", imports: "test/explore test/lab"},

@@ -17,6 +17,7 @@ var createTables = []string{
 	"CREATE TABLE lab.writes (id BIGINT AUTO_INCREMENT PRIMARY KEY, token BIGINT NOT NULL)",
 	"CREATE TABLE lab.large (token BIGINT, part INT, content MEDIUMBLOB, PRIMARY KEY (token, part))",
 	"CREATE TABLE lab.other (id BIGINT PRIMARY KEY)",
+	"CREATE TABLE lab.skipped (token BIGINT PRIMARY KEY)",
 	insertStatement(tokenBase),
 }
 

@@ -30,8 +30,12 @@ func (s rowSet) without(other rowSet) []int64 {
 
 // readRows returns the rows of a server. A server without the table has none.
 func readRows(ctx context.Context, c *component) (rowSet, error) {
+	return readTokens(ctx, c, "SELECT token FROM lab.writes")
+}
+
+func readTokens(ctx context.Context, c *component, statement string) (rowSet, error) {
 	const unknownDatabase, unknownTable = 1049, 1146
-	list, err := query(ctx, c, "SELECT token FROM lab.writes")
+	list, err := query(ctx, c, statement)
 	if answer, ok := errors.AsType[*mysql.MySQLError](err); ok && (answer.Number == unknownDatabase ||
 		answer.Number == unknownTable) {
 		return rowSet{}, nil

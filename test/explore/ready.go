@@ -57,7 +57,7 @@ func (r *run) checkReady(ctx context.Context) bool {
 	}
 	r.note("the status says that a failover would work")
 	r.apply(Ready)
-	outcome := r.killPrimary(ctx, r.deadline(progressTime), rows)
+	outcome := r.killPrimary(ctx, r.deadline(progressTime))
 	switch {
 	case outcome == "":
 		return false
@@ -81,8 +81,7 @@ func (r *run) checkNotReady(ctx context.Context) bool {
 		return false
 	}
 	r.note("the status says that a failover would not work")
-	rows, _ := readRows(ctx, r.primary()) // without them, no row can be missed
-	outcome := r.killPrimary(ctx, notReadyTime, rows)
+	outcome := r.killPrimary(ctx, notReadyTime)
 	if outcome != "" {
 		r.countClaim(said, outcome)
 	}
@@ -100,8 +99,10 @@ func (r *run) mayKillPrimary() bool {
 	return !r.hasNoProgress() && r.clientsWrite(time.Time{}) && !r.has(r.primary(), exclusive)
 }
 
-// killPrimary returns the outcome; empty if the kill has failed. `rows` are those of the primary.
-func (r *run) killPrimary(ctx context.Context, patience time.Duration, rows rowSet) string {
+// killPrimary returns the outcome; empty if the kill has failed.
+func (r *run) killPrimary(ctx context.Context, patience time.Duration) string {
+	const allTokens = "SELECT token FROM lab.writes UNION ALL SELECT token FROM lab.skipped"
+	rows, _ := readTokens(ctx, r.primary(), allTokens) // without them, no row can be missed
 	if err := r.perform(ctx, Step{Action: "kill"}, r.primary()); err != nil {
 		return ""
 	}
@@ -114,7 +115,7 @@ func (r *run) killPrimary(ctx context.Context, patience time.Duration, rows rowS
 		}
 	}
 	r.sample(ctx)
-	now, err := readRows(ctx, r.primary())
+	now, err := readTokens(ctx, r.primary(), allTokens)
 	for token := range rows {
 		if err == nil && !now[token] {
 			return lostRows

@@ -26,6 +26,7 @@ import (
 var (
 	count   = flag.Uint64("n", 20, "the number of generated scenarios")
 	seed    = flag.Uint64("seed", 1, "the seed of the first generated scenario")
+	flavor  = flag.String("flavor", "", "skip the seeds of the other flavor than this one: mariadb or mysql")
 	jobs    = flag.Int("jobs", 2, "how many scenarios run at the same time")
 	binary  = flag.String("remora", "bin/remora", "the `program` to test")
 	logs    = flag.String("logs", lab.FailureDir(), "the `directory` for the logs of failed scenarios")
@@ -83,7 +84,7 @@ func run(ctx context.Context) (passed bool, err error) {
 	began := time.Now()
 	outcomes := batch.Play(ctx, scenarios)
 	passed = explore.Summarize(batch.Out, outcomes, time.Since(began))
-	if flag.NArg() == 0 && *soak == 0 {
+	if flag.NArg() == 0 && *soak == 0 && *flavor == "" {
 		next := 0
 		for next < len(outcomes) && outcomes[next].Name == scenarios[next].Name {
 			next++
@@ -104,8 +105,13 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 		if *count < 1 || *count > 1e6 {
 			return nil, errors.New("-n must be between 1 and 1,000,000")
 		}
-		for i := range *count {
-			scenarios = append(scenarios, explore.Generate(*seed+i))
+		if *flavor != "" && *flavor != string(lab.MariaDB) && *flavor != string(lab.MySQL) {
+			return nil, errors.New("-flavor must be mariadb or mysql")
+		}
+		for next := *seed; uint64(len(scenarios)) < *count; next++ {
+			if s := explore.Generate(next); *flavor == "" || *flavor == string(s.Environment.Version.Flavor()) {
+				scenarios = append(scenarios, s)
+			}
 		}
 	}
 	for _, path := range flag.Args() {
