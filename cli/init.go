@@ -22,7 +22,6 @@ import (
 type initOptions struct {
 	setup.Place
 	address, proxyPasswordFile string
-	takesHostgroups            bool
 
 	server, user, passwordFile, ca string
 	cluster, account, accountHost  string

@@ -54,7 +54,7 @@ and secrets. Existing files are never overwritten. If the exported configuration
 this host, the node joins the running fleet when you start its sidecar.
 
 By default, the command connects to the local ProxySQL with the same admin account that the
-exporting node uses. It refuses a ProxySQL whose hostgroups serve only other servers.`,
+exporting node uses.`,
 		Example: "  ssh node1 sudo remora init export | sudo remora init join", Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.initNode(c.Context(), o, witness, c.Flags().Changed)
@@ -63,8 +63,6 @@ exporting node uses. It refuses a ProxySQL whose hostgroups serve only other ser
 	o.placeFlags(c)
 	c.Flags().BoolVar(&witness, "witness", false, "set up a witness, which only votes and monitors; use this on a "+
 		"host without ProxySQL")
-	c.Flags().BoolVar(&o.takesHostgroups, "take-hostgroups", false, "replace the servers in the hostgroups of this "+
-		"host's ProxySQL, even if they belong to no cluster of the fleet")
 	return c
 }
 
@@ -178,14 +176,10 @@ func (o *initOptions) checkProxy(ctx context.Context, other *config.Config, pass
 			return err
 		}
 	}
-	layout, err := setup.ReadProxy(ctx, o.Proxy, o.ProxyLogin)
-	if err != nil {
+	if _, err := setup.ReadProxy(ctx, o.Proxy, o.ProxyLogin); err != nil {
 		return fmt.Errorf("%w\n"+
 			"if this host has a ProxySQL, check --proxysql and --proxysql-password-file\n"+
 			"if it has no ProxySQL, add --witness", err)
 	}
-	if o.takesHostgroups {
-		return nil
-	}
-	return setup.CheckHostgroups(layout, other)
+	return nil
 }

@@ -124,6 +124,7 @@ func (e *examiner) settings() map[string]string {
 		consuls = append(consuls, []any{store.Prefix, store.Datacenter, store.Services})
 	}
 	parts["consul"] = consuls
+	parts["policy"] = current.Policy // a new cluster inherits it
 	for name, line := range current.Commands {
 		parts["commands."+name] = line
 	}

@@ -63,8 +63,8 @@ func (f follower) forget() {
 func (f follower) made() string {
 	f.proxy.Mu.Lock()
 	defer f.proxy.Mu.Unlock()
-	calls := slices.DeleteFunc(slices.Clone(f.proxy.Calls), func(c string) bool { return c == "status" || c == "save" })
-	return strings.Join(calls, ", ")
+	isRoutine := func(c string) bool { return c == "status" || c == "observe" || c == "save" }
+	return strings.Join(slices.DeleteFunc(slices.Clone(f.proxy.Calls), isRoutine), ", ")
 }
 
 func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {

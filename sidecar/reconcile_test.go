@@ -49,6 +49,41 @@ func TestASidecarStartsFenced(t *testing.T) {
 	})
 }
 
+func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
+	const other = "shop-db:3306"
+	for name, c := range map[string]struct {
+		proxy   topology.Proxy
+		isTaken bool
+	}{
+		"another cluster":          {topology.Proxy{Writer: other, Readers: []topology.Addr{other}}, false},
+		"only readers":             {topology.Proxy{Readers: []topology.Addr{other}}, false},
+		"an old copy of this one":  {topology.Proxy{Writer: other, Readers: []topology.Addr{fake.B}}, true},
+		"routed by Remora earlier": {topology.Proxy{Writer: other, WasManaged: true}, true},
+		"no rows":                  {topology.Proxy{}, true},
+	} {
+		for _, hasLease := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFollower()
+				f.peer.Set(hasLease)
+				f.proxy.Now = c.proxy
+				f.routed(t)
+				after := f.start(t)
+				after(time.Minute)
+				conflict := f.local.States.Of("main").Conflict
+				if isTaken := len(f.wrote()) > 0; isTaken != c.isTaken || strings.Contains(conflict, other) == c.isTaken {
+					t.Errorf("%s, lease %t: the calls are %v, and the conflict is %q", name, hasLease, f.wrote(), conflict)
+				}
+				f.proxy.Mu.Lock()
+				f.proxy.Now.Writer, f.proxy.Now.Readers = "", nil
+				f.proxy.Mu.Unlock()
+				if after(time.Minute); len(f.wrote()) == 0 || f.local.States.IsUnrouted("main") {
+					t.Errorf("%s, lease %t: the proxy stays untouched without the rows", name, hasLease)
+				}
+			})
+		}
+	}
+}
+
 // A new cluster may fail the checks. But a node without a ledger may have lost its disk.
 func TestAClusterThatWasNeverRoutedIsNotFenced(t *testing.T) {
 	for _, c := range []struct{ hasLedger, wasManaged, isFenced bool }{

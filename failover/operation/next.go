@@ -24,6 +24,8 @@ import (
 const (
 	// patience is how long a problem may prevent progress before the operation fails.
 	patience = time.Minute
+	// proofTime is how long such a problem must last before the operation names it.
+	proofTime = 2 * time.Second
 	// retestAfter is the age from which a failed preflight of a server is repeated.
 	retestAfter = 5 * time.Second
 )
@@ -561,8 +563,11 @@ func (t *decider) blocked(no *model.Refusal) Action { return t.blockedUntil(t.fa
 
 // blockedUntil is blocked with another end.
 func (t *decider) blockedUntil(end func(*model.Refusal) Action, no *model.Refusal) Action {
-	if since := t.op.Progress.BlockedSince; !since.IsZero() && t.now.Sub(since) > patience {
+	switch lasts := t.now.Sub(cmp.Or(t.op.Progress.BlockedSince, t.now)); {
+	case lasts > patience:
 		return end(no)
+	case lasts < proofTime: // readings of different ages can look like a problem
+		return Action{Activity: "waiting for new readings of the servers", IsBlocked: true}
 	}
 	return Action{Activity: no.Message + say.IfThatLasts.When(no.Remedy != "", no.Remedy), IsBlocked: true}
 }

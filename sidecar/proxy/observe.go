@@ -43,7 +43,7 @@ func (p *Local) ObservedClusters() (names []string) {
 	specs := p.Specs()
 	for name := range specs.Clusters {
 		saved := p.Acknowledged.savedRoute(name)
-		if saved.Mode == topology.Observed ||
+		if saved.Mode == topology.Observed || p.States.IsForeign(name) ||
 			(saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name))) {
 			names = append(names, name)
 		}

@@ -48,6 +48,7 @@ type States struct {
 	of       map[string]topology.Proxy
 	closed   map[string]bool // the clusters that need nothing more before the node can leave
 	unrouted sync.Map        // the clusters whose writer nobody fences, because it never had a route
+	foreign  sync.Map        // the same, because their hostgroups serve other servers
 
 	pausing  atomic.Int32  // clusters whose pause is being applied for the first time
 	fencings atomic.Uint64 // of clusters that this process had opened
@@ -91,7 +92,7 @@ func (p *States) setUnrouted(cluster string, is bool) {
 // IsUnrouted reports whether Remora has never routed a cluster on this node.
 func (p *States) IsUnrouted(cluster string) bool {
 	_, is := p.unrouted.Load(cluster)
-	return is
+	return is || p.IsForeign(cluster)
 }
 
 // AreClosed reports whether the proxy routes no writes of the clusters that Remora manages, and
@@ -113,6 +114,7 @@ func (p *States) remove(cluster string) {
 	delete(p.of, cluster)
 	delete(p.closed, cluster)
 	p.unrouted.Delete(cluster)
+	p.foreign.Delete(cluster)
 }
 
 // IsPausing reports whether the proxy will soon report that it has paused a writer.
@@ -164,6 +166,7 @@ type reconciler struct {
 	watchdogCutoffReleased bool               // cutoffs by the watchdog are released
 	// the cluster was observed, and no route has been saved to ProxySQL's disk since
 	isTakingOver    bool
+	isOwn           bool      // the hostgroups were seen to serve no other servers
 	lastCheckFailed bool      // the last check of ProxySQL failed
 	hung            bool      // ProxySQL did not answer in time, and has not answered since
 	saved           uint64    // epoch of the copy on ProxySQL's disk
@@ -228,10 +231,11 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	}
 	k.groups, k.gracePeriod = spec.Hostgroups, spec.Policy.Switchover.GracePeriod.D()
 	mustClose, isObserved := k.MustClose(state), k.IsObserved(state, k.cluster)
-	if mustClose && !isObserved && want.Mode != topology.Observed {
+	isLeftAlone := isObserved || k.States.IsForeign(k.cluster)
+	if mustClose && !isLeftAlone && want.Mode != topology.Observed {
 		return k.close(ctx)
 	}
-	k.States.setClosed(k.cluster, mustClose && isObserved)
+	k.States.setClosed(k.cluster, mustClose && isLeftAlone)
 	k.override = k.Overrides.Of(k.cluster)
 	if k.override != nil && !cl.HasRecorded(k.override) {
 		return k.followOperator(ctx, k.override, want)
@@ -243,6 +247,9 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	isUnrouted := k.isUnrouted(ctx, state, want)
 	if k.States.setUnrouted(k.cluster, isUnrouted); isUnrouted {
 		return k.readUnmanaged(ctx)
+	}
+	if wait, isLeft := k.leaveForeignProxy(ctx, want); isLeft {
+		return wait
 	}
 	if wait, done := k.notPermitted(ctx, state.Index, want); done {
 		return wait

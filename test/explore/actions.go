@@ -198,7 +198,7 @@ func init() { // some of the functions read the table
 		"write-directly": {"an administrator inserts a row in spite of read_only", server, "", 0, false, damages,
 			writeDirectly},
 		"restore-backup": {"the data are replaced by a copy from the start", server, "", backups, false,
-			damages | exclusive | voidsGuarantee, restoreBackup},
+			damages | exclusive | endsProcess | voidsGuarantee, restoreBackup},
 		"interrupt-clone": {"a clone by hand is interrupted after it deleted the data", server, "", 0, false,
 			damages | voidsGuarantee, interruptClone},
 		"consume": {"a tool registers as a replica and reads the binary log", server, "", 0, true, 0,

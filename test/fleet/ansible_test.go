@@ -57,6 +57,14 @@ func TestThePlaybooksUnderSystemd(t *testing.T) {
 		t.Errorf("want one switchover:\n%s", out)
 	}
 	s.wantUnnoticed("the playbooks", began)
+
+	s.want(0, "remora config export", "", 0, "durability: semi_sync")
+	s.await("remora status", "ready, without loss")
+	s.killPrimaryWhileCommitsWait()
+	s.await("remora recovery list", "failover")
+	_, err = s.load.AwaitWrites(s.ctx, time.Now())
+	must(t, err)
+	s.wantEachWriteOnce()
 }
 
 // writeInventory returns an inventory whose ssh enters the system of a node.

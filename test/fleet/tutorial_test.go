@@ -165,6 +165,11 @@ func (s *site) prove() {
 		s.t.Errorf("the comparison: %v\n%s", err, &result)
 	}
 	s.await("remora status", "ready, without loss")
+	s.wantEachWriteOnce()
+}
+
+// wantEachWriteOnce stops the load, and compares its confirmed writes with the primary.
+func (s *site) wantEachWriteOnce() {
 	for _, load := range []*lab.Load{s.load, s.prepared} {
 		load.Stop()
 		verdict, err := load.Verify(s.ctx, s.primary().DB())

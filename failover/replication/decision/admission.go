@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -58,7 +59,8 @@ func isForeign(c *assess.Cluster, a topology.Addr) bool {
 }
 
 // refuseForeignServers refuses hostgroups whose clients would reach another cluster than before.
-// Force takes only the reader hostgroup, because writes to the wrong cluster cannot be undone.
+// Force takes only readers beside servers of the cluster, because writes to the wrong cluster cannot
+// be undone.
 func refuseForeignServers(c *assess.Cluster, p *topology.Proxy) *model.Refusal {
 	const remedy = "give this cluster other hostgroups with `remora config apply`, or delete these rows from " +
 		"mysql_servers in that proxy"
@@ -71,7 +73,8 @@ func refuseForeignServers(c *assess.Cluster, p *topology.Proxy) *model.Refusal {
 	case len(readers) > 0:
 		no.Message = fmt.Sprintf("the proxy on %s sends reads to %s, outside of this cluster", p.Node,
 			topology.JoinAddrs(readers))
-		no.Remedy, no.Overridable = remedy+". To take them offline, run `remora cluster manage` with --force", true
+		no.Overridable = p.Writer != "" || len(readers) < len(p.Readers)
+		no.Remedy = remedy + phrase.When(no.Overridable, ". To take them offline, run `remora cluster manage` with --force")
 	default:
 		return nil
 	}
