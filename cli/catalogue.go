@@ -98,7 +98,8 @@ func (a *app) explainCommand() *cobra.Command {
 		Use: "explain CODE", Short: "Explain a finding, a doctor check or why a request was refused",
 		Example: "  remora explain DeadMaster\n  remora explain proxy_login", Args: takes("CODE"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			list := slices.DeleteFunc(slices.Concat(findingEntries(), checkEntries(), refusalEntries()),
+			// A refusal is more urgent than a check with the same name.
+			list := slices.DeleteFunc(slices.Concat(findingEntries(), refusalEntries(), checkEntries()),
 				func(e entry) bool {
 					isAsked := func(code model.Code) bool { return strings.EqualFold(string(code), args[0]) }
 					return !isAsked(model.Code(e.Code)) && !slices.ContainsFunc(e.Variants, isAsked)

@@ -23,28 +23,11 @@ import (
 //
 // FILE=test/explore/scenarios/screens
 func TestScreens(t *testing.T) {
-	files, _ := filepath.Glob("testdata/screens/*.json")
-	if len(files) < 12 {
-		t.Errorf("there are only %d screens", len(files))
-	}
-	for _, file := range files {
+	for _, file := range storedScreens(t) {
 		name := strings.TrimSuffix(filepath.Base(file), ".json")
 		t.Run(name, func(t *testing.T) {
-			var x struct {
-				Status api.Status
-				Case   *model.Input
-			}
-			raw, err := os.ReadFile(file)
-			if err != nil || json.Unmarshal(raw, &x) != nil {
-				t.Fatalf("%s cannot be read: %v", file, err)
-			}
-			if c := &x.Status.Clusters[0]; x.Case != nil {
-				c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
-				sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
-				c.Servers = sidecar.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
-			}
 			p := &page{zone: time.UTC, columns: 100}
-			viewStatus(p, &x.Status, detail{})
+			viewStatus(p, examineStored(t, file, func(*model.Input) {}), detail{})
 			golden(t, "screens/"+name, p.b.String())
 			for n, line := range strings.Split(p.b.String(), "\n") {
 				canBeWrapped := len(strings.Fields(line)) > 1 // a long path is never cut
@@ -54,6 +37,35 @@ func TestScreens(t *testing.T) {
 			}
 		})
 	}
+}
+
+func storedScreens(t *testing.T) []string {
+	t.Helper()
+	files, _ := filepath.Glob("testdata/screens/*.json")
+	if len(files) < 12 {
+		t.Fatalf("there are only %d screens", len(files))
+	}
+	return files
+}
+
+// examineStored returns the status of a stored state after a change of its input.
+func examineStored(t *testing.T, file string, change func(*model.Input)) *api.Status {
+	t.Helper()
+	var x struct {
+		Status api.Status
+		Case   *model.Input
+	}
+	raw, err := os.ReadFile(file)
+	if err != nil || json.Unmarshal(raw, &x) != nil {
+		t.Fatalf("%s cannot be read: %v", file, err)
+	}
+	if c := &x.Status.Clusters[0]; x.Case != nil {
+		change(x.Case)
+		c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
+		sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
+		c.Servers = sidecar.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
+	}
+	return &x.Status
 }
 
 func TestTheFirstScreenSaysHowOldTheReadsAre(t *testing.T) {

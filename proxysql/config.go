@@ -26,6 +26,8 @@ type Config struct {
 	// QueryRule adds a query rule with which sessions that read system variables can share
 	// connections.
 	QueryRule bool
+	// OpenFiles returns how many files ProxySQL may open; nil or 0: that is unknown.
+	OpenFiles func() int
 }
 
 // Hostgroups are the hostgroups of one cluster.

@@ -106,7 +106,7 @@ const (
 	syncLimit    = "admin-cluster_mysql_servers_diffs_before_sync"
 	readOnly     = "admin-read_only"
 	readSettings = "SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN ('" +
-		readOnly + "', '" + killOnDisconnect + "', '" + queryRetries + "') " +
+		readOnly + "', '" + killOnDisconnect + "', '" + queryRetries + "', '" + maxClients + "') " +
 		"OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
 )
 

@@ -93,6 +93,9 @@ type experience struct {
 	ruleUsers   map[int][]string // by the hostgroup to which a query rule can send them
 	// retryingRules has the first query rule with retries that can reach each hostgroup.
 	retryingRules map[int]int
+	// clientLimit describes the limit that the proxy had reached at crowdedAt.
+	clientLimit string
+	crowdedAt   time.Time
 }
 
 // note adds a reading.
@@ -183,10 +186,11 @@ func (a *Admin) readUsersAndRules(ctx context.Context) error {
 		return err
 	}
 	rules, err := a.byGroup(ctx, readRetryingRules)
-	if err == nil {
-		a.experience.retryingRules = rules
+	if err != nil {
+		return err
 	}
-	return err
+	a.experience.retryingRules = rules
+	return a.readClientLimit(ctx)
 }
 
 func (a *Admin) readStatistics(ctx context.Context) error {

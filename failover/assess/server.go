@@ -65,6 +65,7 @@ type Settings struct {
 	PersistedWritable                         []string
 	Events                                    *topology.Events
 	Connections, MaxConnections               int
+	FullStatementLimit                        int
 	// Obstacle is the reason why applications cannot write although the server is not read-only.
 	Obstacle *reason.Reason
 	// Unread describes which optional parts of the reading have failed.
@@ -116,7 +117,8 @@ func (c *Cluster) newServer(server *topology.Server) *Server {
 		LogBin: st.LogBin, GTIDStrict: st.GTIDStrict, SuperReadOnly: st.SuperReadOnly, ReportedAs: st.ReportedAs,
 		LogsReplicated: st.LogBin && st.LogReplicaUpdates, LogClosed: st.LogClosed, MayLoseCommits: st.MayLoseCommits,
 		PersistedWritable: st.PersistedWritable, Events: st.Events, Connections: st.Connections,
-		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread, EventsError: st.EventsError}
+		MaxConnections: st.MaxConnections, Obstacle: st.Obstacle(), Unread: st.Unread, EventsError: st.EventsError,
+		FullStatementLimit: st.FullStatementLimit}
 	if major, minor := st.MajorVersion(); major != 0 {
 		s.Series = strconv.Itoa(major) + "." + strconv.Itoa(minor)
 	}

@@ -22,11 +22,11 @@ var mariadbParts = []Part{
 			// In this order, the binary log is never behind the position only because time has passed.
 			"gtid_slave_pos", "gtid_binlog_state", "report_host", "report_port", "max_connections", "slave_parallel_threads",
 			"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
-			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") +
+			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port", "max_prepared_stmt_count") +
 		selectRun("information_schema")},
 	{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
 	{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
-		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
+		"'Uptime','Threads_connected','Prepared_stmt_count','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
 		"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
 	{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
 }
@@ -50,6 +50,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_slave_updates"), BinlogFormat: vars["binlog_format"],
 		GTIDMode: "ON", GTIDStrict: vars.On("gtid_strict_mode"),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),
+		FullStatementLimit: fullStatementLimit(vars, status),
 		SemiSync: topology.SemiSync{
 			SourceEnabled: vars.On("rpl_semi_sync_master_enabled"), SourceActive: status.On("rpl_semi_sync_master_status"),
 			Timeout: milliseconds(vars.Get("rpl_semi_sync_master_timeout")), WaitCount: 1,

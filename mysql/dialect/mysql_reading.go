@@ -20,7 +20,7 @@ var mysqlSets = "SELECT @@GLOBAL.gtid_executed AS executed, @@GLOBAL.gtid_purged
 const mysqlVariables = "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" +
 	"'version','server_id','server_uuid','read_only','super_read_only','log_bin'," +
 	"'log_replica_updates','log_slave_updates'," +
-	"'binlog_format','gtid_mode','report_host','report_port','port','max_connections'," +
+	"'binlog_format','gtid_mode','report_host','report_port','port','max_connections','max_prepared_stmt_count'," +
 	"'transaction_read_only','offline_mode','sync_binlog','innodb_flush_log_at_trx_commit'," +
 	"'rpl_semi_sync_source_enabled','rpl_semi_sync_source_timeout','rpl_semi_sync_source_wait_for_replica_count'," +
 	"'rpl_semi_sync_master_enabled','rpl_semi_sync_master_timeout','rpl_semi_sync_master_wait_for_slave_count'," +
@@ -28,7 +28,7 @@ const mysqlVariables = "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" +
 	"'rpl_semi_sync_master_wait_point','rpl_semi_sync_master_wait_no_slave'," +
 	"'rpl_semi_sync_replica_enabled','rpl_semi_sync_slave_enabled','group_replication_group_name')"
 
-const mysqlStatus = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Uptime','Threads_connected'," +
+const mysqlStatus = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Uptime','Threads_connected','Prepared_stmt_count'," +
 	"'Rpl_semi_sync_source_status','Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions'," +
 	"'Rpl_semi_sync_replica_status'," +
 	"'Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions'," +
@@ -89,6 +89,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		BinlogFormat: vars["binlog_format"], GTIDMode: vars["gtid_mode"], GTIDStrict: true,
 		Executed: executed, Purged: purged, LogEmpty: purged.Contains(executed), Replicas: attached(results[partReplicas]),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),
+		FullStatementLimit: fullStatementLimit(vars, status),
 		SemiSync: topology.SemiSync{
 			SourceEnabled: vars.On("rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"),
 			SourceActive:  status.On("rpl_semi_sync_source_status", "rpl_semi_sync_master_status"),

@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/process"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/proxysql"
@@ -219,6 +220,9 @@ type TLS = session.TLS
 // and the TLS files.
 func (p *ProxySQL) Adapter() (c proxysql.Config, err error) {
 	c = proxysql.Config{Addr: p.Admin, User: p.User, Timeout: p.Timeout.D(), QueryRule: p.QueryRule}
+	if p.IsLocal() {
+		c.OpenFiles = func() int { return process.OpenFilesLimit("proxysql") }
+	}
 	c.Password, err = p.Password.Read()
 	if err != nil {
 		return c, fmt.Errorf("proxysql.password: %w", err)

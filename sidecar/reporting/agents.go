@@ -122,7 +122,7 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 		CutoffMethod: p.CutoffMethod, Error: p.Error, Conflict: p.Conflict, Drift: truncateMessages(p.Drift),
 		Failures: p.Failures, Users: truncateMessages(p.Users), Version: p.Version,
 		KillsOnDisconnect: p.KillsOnDisconnect, RepeatsWrites: clip(p.RepeatsWrites),
-		RuleUsers: truncateMessages(p.RuleUsers), OtherHostgroups: p.OtherHostgroups,
+		RuleUsers: truncateMessages(p.RuleUsers), OtherHostgroups: p.OtherHostgroups, ClientLimit: clip(p.ClientLimit),
 	}
 	if p.Override != nil {
 		// The audit log limits the events of each signature, which is the text in the last

@@ -197,6 +197,7 @@ func sameSettings(x, y *topology.State) bool {
 		x.GTIDMode == y.GTIDMode &&
 		x.GTIDStrict == y.GTIDStrict &&
 		x.MaxConnections == y.MaxConnections &&
+		x.FullStatementLimit == y.FullStatementLimit &&
 		slices.Equal(x.PersistedWritable, y.PersistedWritable)
 }
 

@@ -186,7 +186,7 @@ var rules = []rule{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
 			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
-			"internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
+			"internal/host internal/process kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 		tests: "test/fakeserver",
 	},

@@ -153,7 +153,11 @@ func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *comp
 	rows, _ := readRows(ctx, primary)
 	for _, c := range r.servers {
 		own, err := readRows(ctx, c)
-		if err != nil || c == primary || len(own.without(rows)) > 0 ||
+		_, isMember := r.sample(ctx).readers[c.index] // an operator may have removed it
+		if err != nil || c == primary || !isMember {
+			continue
+		}
+		if len(own.without(rows)) > 0 ||
 			slices.ContainsFunc(h.samples, func(s sample) bool { return r.serverAt(s.Primary) == c }) {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // clientProblems are what the proxies experience, and what their users would experience.
@@ -86,6 +87,9 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 		return unknown("", phrase.Sentence(fmt.Sprintf("Remora's heartbeat write is hanging on primary %s, and Remora "+
 			"cannot check why: %s", c.PrimaryAddr, h.Unexplained)), findStall(c))
 	}
+	if w, isAtLimit := writesAtLimit(c); isAtLimit {
+		return w
+	}
 	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
 		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })
 	})
@@ -95,6 +99,19 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 	nodes := phrase.List(cutOff)
 	return unknown("Possibly clients that use the proxy on "+nodes, fmt.Sprintf("Primary %s is unreachable from %s. The "+
 		"other nodes can reach it.", c.PrimaryAddr, nodes), checkNetwork(nodes, c.PrimaryAddr))
+}
+
+// writesAtLimit is the answer at a limit whose errors ProxySQL does not count as failures of a
+// server.
+func writesAtLimit(c *assess.Cluster) (w model.Writes, isAtLimit bool) {
+	if limit := c.Primary.FullStatementLimit; limit > 0 {
+		return unknown("Clients that prepare a statement", fmt.Sprintf("Primary %s has reached max_prepared_stmt_count (%d).",
+			c.PrimaryAddr, limit), read(limitsPage, c.PrimaryAddr).Saying("raise the limit, and find out who does not "+
+			"close statements")), true
+	}
+	p, isAtLimit := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.ClientLimit != "" && !p.Silent })
+	return unknown("New clients of that proxy", fmt.Sprintf("ProxySQL on %s %s.", p.Node, p.ClientLimit),
+		readAt(limitsPage, p.Node).Saying("raise the limit, or find out who keeps the connections")), isAtLimit
 }
 
 // unknown is the answer if Remora cannot tell whether some clients can write.

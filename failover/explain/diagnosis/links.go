@@ -18,6 +18,7 @@ const (
 	stallPage       = symptomsPage + "#a-primary-that-cannot-commit"
 	lockPage        = symptomsPage + "#who-holds-a-lock"
 	overloadPage    = symptomsPage + "#the-primary-is-overloaded"
+	limitsPage      = symptomsPage + "#another-limit-is-reached"
 	connectionsPage = symptomsPage + "#too-many-connections"
 	shunnedPage     = symptomsPage + "#a-proxy-cannot-use-the-primary"
 	stoppedPage     = "docs/on-call/replication.md#replication-that-stopped"

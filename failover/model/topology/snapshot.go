@@ -229,6 +229,9 @@ type Proxy struct {
 	// RepeatsWrites names the setting with which the proxy executes a write again after its connection
 	// broke. It is empty if there is none.
 	RepeatsWrites string `json:"repeats_writes,omitempty"`
+	// ClientLimit describes the limit at which the proxy may refuse new clients, as a clause without
+	// a subject. It is empty if the proxy is at none.
+	ClientLimit string `json:"client_limit,omitempty"`
 	// Version is the version of ProxySQL.
 	Version string `json:"version,omitempty"`
 }
