@@ -231,7 +231,11 @@ func (n *fakeNode) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions
 	return nil, nil
 }
 func (n *fakeNode) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
-func (n *fakeNode) FixProxy(context.Context, diagnostics.Fix) error         { return nil }
+
+func (*fakeNode) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
+	return peer.DrainReply{}, nil
+}
+func (n *fakeNode) FixProxy(context.Context, diagnostics.Fix) error { return nil }
 
 func (n *fakeNode) Tokens() []ledger.Token { return n.tokens }
 

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	retryEvery  = 250 * time.Millisecond // pause after all sidecars were tried
-	followEvery = 100 * time.Millisecond // pause between two requests for the steps of a recovery
+	retryEvery = 250 * time.Millisecond // pause after all sidecars were tried
+	// The pause between two requests for the steps of a recovery grows from followFirst to followEvery.
+	followFirst, followEvery = 5 * time.Millisecond, 100 * time.Millisecond
 )
 
 // recoveryOptions contains the options of a switchover or failover.
@@ -175,7 +176,7 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (model.Recovery, 
 	const commitTime = 10 * time.Second // for the first commit after the end
 	var ended time.Time
 	last := errNotSeen
-	for {
+	for began := time.Now(); ; {
 		rec, err := f.ask("recovery "+id).Recovery(ctx, id)
 		switch {
 		case err != nil && !hasEnded(ctx): // the reason is not --wait
@@ -192,7 +193,7 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (model.Recovery, 
 				}
 			}
 		}
-		if pause(ctx, followEvery) {
+		if pause(ctx, min(followFirst+time.Since(began)/20, followEvery)) {
 			continue
 		}
 		if errors.Is(ctx.Err(), context.Canceled) {

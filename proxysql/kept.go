@@ -3,18 +3,24 @@ package proxysql
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // maxKeptGroups limits the number of listed groups of sessions.
 const maxKeptGroups = 100
 
 // PinnedSessions lists the idle sessions that keep their connection to a server, by account, client
-// and cause, and also busy ones with an advisory lock. They cannot move to another server.
+// and cause, and also busy ones with a long advisory lock. They cannot move to another server.
 // It changes nothing.
 func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
+	locks, err := a.AdvisoryLocks(ctx)
+	if err != nil {
+		return nil, err
+	}
 	end, err := a.begin(ctx)
 	if err != nil {
 		return nil, err
@@ -22,8 +28,9 @@ func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSession
 	defer end()
 	rows, err := a.listSessions(ctx, 5, statement{"read idle sessions",
 		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
-			fmt.Sprintf("WHERE (command = 'Sleep' OR status_flags & %d) AND srv_host <> '' GROUP BY 1, 2, 3, 4 "+
-				"ORDER BY status_flags & %[1]d DESC, 5 DESC LIMIT %d", advisoryLock, maxKeptGroups)})
+			fmt.Sprintf("WHERE (command = 'Sleep' AND (status_flags & %d) = 0 OR SessionID IN (%s)) AND srv_host <> '' "+
+				"GROUP BY 1, 2, 3, 4 ORDER BY status_flags & %[1]d DESC, 5 DESC LIMIT %[3]d", advisoryLock,
+				xslices.Join(locks.Long, ", ", strconv.Itoa), maxKeptGroups)})
 	if err != nil {
 		return nil, err
 	}

@@ -152,14 +152,16 @@ type AttachedSession struct {
 	ID         int
 	Connection int  // the local port of that connection
 	IsIdle     bool // it executes no statement
+	HasLock    bool // it has called GET_LOCK
 	// Since is how long it has been in this state at least. The clock of a thread of ProxySQL stands
 	// still until the thread has work, for up to a second.
 	Since time.Duration
 }
 
 // AttachedSessions lists the sessions that have a connection to a writer only for a time: during a
-// statement or a transaction, or after an INSERT. It leaves out those that always keep their
-// connection, such as all without multiplexing, and those of users with fast_forward.
+// statement or a transaction, after an INSERT, or with an advisory lock. It leaves out others that
+// always keep their connection, such as all without multiplexing, and those of users with
+// fast_forward.
 func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]AttachedSession, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -170,15 +172,17 @@ func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]Attached
 	for _, k := range connectionFlags {
 		mask |= k.flag
 	}
-	rows, err := a.listSessions(ctx, 4, statement{"read sessions with a connection",
-		fmt.Sprintf("SELECT SessionID, COALESCE(l_srv_port, 0), command = 'Sleep', time_ms FROM stats_mysql_processlist "+
-			"WHERE srv_host <> '' AND hostgroup = %d AND (status_flags & %d) = 0 "+
+	rows, err := a.listSessions(ctx, 5, statement{"read sessions with a connection",
+		fmt.Sprintf("SELECT SessionID, COALESCE(l_srv_port, 0), command = 'Sleep', time_ms, status_flags & %d "+
+			"FROM stats_mysql_processlist "+
+			"WHERE srv_host <> '' AND hostgroup = %d AND (status_flags & %[1]d OR (status_flags & %[3]d) = 0 "+
 			"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+
-			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0')) "+
-			"ORDER BY 3 DESC, 4 DESC LIMIT %d", hg.Writer, mask, mostAttached)})
+			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0'))) "+
+			"ORDER BY 3 DESC, 4 DESC LIMIT %d", advisoryLock, hg.Writer, mask, mostAttached)})
 	return xslices.Map(rows, func(row []string) AttachedSession {
 		n := ints(row)
-		return AttachedSession{ID: n[0], Connection: n[1], IsIdle: n[2] == 1, Since: time.Duration(n[3]) * time.Millisecond}
+		return AttachedSession{ID: n[0], Connection: n[1], IsIdle: n[2] == 1, HasLock: n[4] != 0,
+			Since: time.Duration(n[3]) * time.Millisecond}
 	}), err
 }
 

@@ -1,7 +1,9 @@
 package proxysql
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -26,11 +28,20 @@ func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 		client.exec(t, "COMMIT")
 		counts("after the transaction", 0)
 
+		job := openClient(t, b)
+		job.exec(t, "SELECT GET_LOCK('job', 0)")
+		locks, err := b.admin.AdvisoryLocks(within(t))
+		list, listErr := b.admin.AttachedSessions(within(t), tens)
+		must(t, errors.Join(err, listErr))
+		if len(list) != 1 || !list[0].HasLock || !slices.Equal(locks.Long, []int{list[0].ID}) || locks.HasShort {
+			t.Errorf("a lock that lasts: %+v, %+v", locks, list)
+		}
+
 		for _, st := range []string{"SET mysql-multiplexing='false'", "LOAD MYSQL VARIABLES TO RUNTIME"} {
 			_, err := b.Admin().ExecContext(within(t), st)
 			must(t, err)
 		}
 		client.exec(t, "BEGIN")
-		counts("without multiplexing", 0)
+		counts("only the lock without multiplexing", 1)
 	})
 }

@@ -94,6 +94,10 @@ func (p proxyOf) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, 
 
 func (p proxyOf) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
+func (proxyOf) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
+	return peer.DrainReply{}, nil
+}
+
 func (p proxyOf) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 	return p.ApplyFix(ctx, fix)
 }

@@ -312,6 +312,21 @@ func (s *Sidecar) PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
 	return s.local.Prepare(ctx, r.Cluster)
 }
 
+// DrainProxy makes one attempt to pause writes in this node's proxy.
+func (s *Sidecar) DrainProxy(ctx context.Context, r peer.DrainRequest) (reply peer.DrainReply, err error) {
+	switch _, known := s.Specs().Clusters[r.Cluster]; {
+	case !known:
+		return reply, fmt.Errorf("%w: cluster %.100q does not exist", api.ErrBadInput, r.Cluster)
+	case s.ports.Proxy == nil:
+		return reply, nil
+	case r.Hold.For <= 0:
+		reply.NeedsAttempts, err = s.local.MayNeedAttempts(ctx, r.Cluster)
+		return reply, err
+	}
+	unfinished, isHeld, err := s.local.Drain(ctx, r.Cluster, r.Hold.Epoch, min(r.Hold.For.D(), model.MaxHold))
+	return peer.DrainReply{WasSkipped: !isHeld, Unfinished: unfinished}, err
+}
+
 // PinnedSessions returns the sessions of this node's proxy that cannot change servers.
 func (s *Sidecar) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	if s.ports.ProxyExaminer == nil {

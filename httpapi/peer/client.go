@@ -40,6 +40,11 @@ func (c Client) PrepareProxy(ctx context.Context, r PrepareRequest) error {
 	return c.Do(ctx, http.MethodPost, "/peer/v1/proxy/prepare", r, nil)
 }
 
+// DrainProxy makes one attempt to pause writes in the node's proxy.
+func (c Client) DrainProxy(ctx context.Context, r DrainRequest) (reply DrainReply, err error) {
+	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/proxy/drain", r, &reply)
+}
+
 // FixProxy asks the node to correct settings of its own proxy.
 func (c Client) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 	return c.Do(ctx, http.MethodPost, "/peer/v1/doctor/node/fix", fix, nil)

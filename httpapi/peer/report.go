@@ -184,7 +184,24 @@ type PrepareRequest struct {
 	Hold Hold `json:"hold,omitzero"`
 }
 
-// Hold asks a proxy to hold new writes for a moment, so that a replica can catch up.
+// DrainRequest asks a sidecar for one attempt to pause writes.
+type DrainRequest struct {
+	Cluster string `json:"cluster"`
+	// Hold is the attempt. Without it, the sidecar only says whether its clients need attempts.
+	Hold Hold `json:"hold,omitzero"`
+}
+
+// DrainReply is the answer to a [DrainRequest].
+type DrainReply struct {
+	// NeedsAttempts is true if clients take advisory locks, or rest within transactions.
+	NeedsAttempts bool `json:"needs_attempts,omitempty"`
+	// WasSkipped is true if the proxy has not held writes.
+	WasSkipped bool `json:"was_skipped,omitempty"`
+	// Unfinished counts the sessions that still had a transaction or a short advisory lock.
+	Unfinished int `json:"unfinished,omitempty"`
+}
+
+// Hold asks a proxy to hold new writes for a moment.
 type Hold struct {
 	// ID is new for each hold.
 	ID string `json:"id"`

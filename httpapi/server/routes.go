@@ -113,6 +113,8 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 			handle(s, func(r *http.Request, p peer.PrepareRequest) (any, error) {
 				return nil, node.PrepareProxy(r.Context(), p)
 			})},
+		{unlisted("POST /peer/v1/proxy/drain", access.Sidecar),
+			handle(s, func(r *http.Request, d peer.DrainRequest) (any, error) { return node.DrainProxy(r.Context(), d) })},
 		{unlisted("POST /peer/v1/doctor/node/fix", access.Sidecar),
 			handle(s, func(r *http.Request, fix diagnostics.Fix) (any, error) {
 				return nil, node.FixProxy(r.Context(), fix)

@@ -158,6 +158,8 @@ type PeerService interface {
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	// DrainProxy makes one attempt to pause writes in this node's proxy.
+	DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error)
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 }
 

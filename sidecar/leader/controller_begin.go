@@ -33,10 +33,13 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 		ctl.sessions.OpenBeforeSwitchover(ctx, c)
 	}
 	epoch := c.Snapshot.Route.Epoch
+	var attempts []model.StepResult
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.WithdrawReads(ctx, c, dec.Intent)
-	} else if dec.Intent.Request != "" { // before an automatic one, writes may already hang
-		ctl.preparer.AwaitEndOfLongTransactions(ctx, dec.Intent)
+	} else if dec.Intent.Kind == model.KindSwitchover && dec.Intent.Request != "" { // otherwise writes may hang
+		for a := ctl.preparer.TryPause(ctx, dec.Intent); a != nil; a = ctl.preparer.TryPause(ctx, dec.Intent) {
+			attempts = append(attempts, *a)
+		}
 	}
 	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,
@@ -50,6 +53,7 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 		ctl.Log.Warn("recovery not committed", "intent", dec.Intent.ID, "error", err)
 		return fmt.Errorf("%s: commit the %s: %w", ctl.cluster, dec.Intent.Kind, err)
 	}
+	ctl.recovery.NoteAttempts(dec.Intent.ID, attempts)
 	ctl.Log.Info("recovery started", "kind", dec.Intent.Kind, "from", dec.Intent.From,
 		"to", dec.Intent.To, "epoch", res.Epoch, "reason", dec.Intent.Reason, "evidence", dec.Intent.Evidence)
 	return nil

@@ -184,7 +184,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 	ctl.preparer = &recovery.Preparer{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
 		Raft: deps.Ports.Consensus, NodeClient: func(name string) recovery.NodeClient { return deps.Ports.NodeClient(name) },
 		Tester: ctl.adapters.Tester, Refresher: ctl.refresher, PrepareAgents: t.Receiver.PrepareAgents,
-		HoldAgents: t.Receiver.HoldAgents}
+		HoldAgents: t.Receiver.HoldAgents, Background: ctl.background}
 	ctl.discovery = &discovery.Discovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
 		Proposer: t.Proposer, Evidence: t.Evidence, Raft: deps.Ports.Consensus}
 	ctl.heartbeats = heartbeat.New(heartbeat.Dependencies{Cluster: cluster, Config: deps.Config, Log: deps.Log,

@@ -165,6 +165,10 @@ func (silentColleague) PinnedSessions(context.Context) ([]diagnostics.PinnedSess
 
 func (silentColleague) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
+func (silentColleague) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
+	return peer.DrainReply{}, nil
+}
+
 // fixture is node n1 with fakes for everything outside of it.
 type fixture struct {
 	*node

@@ -103,6 +103,10 @@ func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, er
 	return false, nil
 }
 
+func (*busyPrimary) OpenTransactions(context.Context, topology.Addr) ([]time.Duration, error) {
+	return nil, nil
+}
+
 func (b *busyPrimary) AwaitShortTransactions(ctx context.Context, _ topology.Addr) error {
 	async.Sleep(ctx, b.long)
 	b.quiet = time.Now()

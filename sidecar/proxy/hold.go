@@ -18,7 +18,8 @@ import (
 type holdRequest struct {
 	epoch  uint64
 	length time.Duration
-	ended  chan struct{}
+	// began is closed when ProxySQL holds the writes, and ended after the hold or instead of it.
+	began, ended chan struct{}
 }
 
 // holdRequests passes requests to the reconcilers. The zero value is ready for use.
@@ -36,12 +37,7 @@ func (h *holdRequests) take(cluster string) *holdRequest {
 // Hold holds new writes for a time, at most for [model.MaxHold], if the route with this epoch is
 // open. It returns when the hold has ended or was skipped, or when ctx ends.
 func (p *Local) Hold(ctx context.Context, cluster string, epoch uint64, length time.Duration) {
-	if p.Preparing.IsPreparing(cluster) { // otherwise sessions that insert would keep their connections again
-		p.Preparing.extend(cluster, PreparationTimeout)
-	}
-	r := &holdRequest{epoch, min(length, model.MaxHold), make(chan struct{})}
-	p.holds.pending.Store(cluster, r)
-	p.holds.changed.Notify(cluster)
+	r := p.requestHold(cluster, epoch, length)
 	ctx, cancel := context.WithTimeout(ctx, r.length+time.Second)
 	defer cancel()
 	select {
@@ -51,10 +47,21 @@ func (p *Local) Hold(ctx context.Context, cluster string, epoch uint64, length t
 	}
 }
 
+func (p *Local) requestHold(cluster string, epoch uint64, length time.Duration) *holdRequest {
+	if p.Preparing.IsPreparing(cluster) { // otherwise sessions that insert would keep their connections again
+		p.Preparing.extend(cluster, PreparationTimeout)
+	}
+	r := &holdRequest{epoch, min(length, model.MaxHold), make(chan struct{}), make(chan struct{})}
+	p.holds.pending.Store(cluster, r)
+	p.holds.changed.Notify(cluster)
+	return r
+}
+
 // hold is the state of the holds of one reconciler.
 type hold struct {
 	requests *holdRequests
 	current  *holdRequest // nil: none
+	hasBegun bool
 	until    time.Time
 	openedAt time.Time // the end of the last one
 }
@@ -76,7 +83,7 @@ func (k *reconciler) holdTime(ctx context.Context, want topology.Route) time.Dur
 		close(r.ended)
 		return 0
 	}
-	k.hold.current, k.hold.until = r, time.Now().Add(r.length)
+	k.hold.current, k.hold.hasBegun, k.hold.until = r, false, time.Now().Add(r.length)
 	return r.length
 }
 
@@ -91,11 +98,17 @@ func (k *reconciler) haveWaitingWritesStarted(ctx context.Context) bool {
 	return err == nil && !isFull
 }
 
-// noteEndOfHold forgets a hold when another route or a fence has replaced it.
-func (k *reconciler) noteEndOfHold() {
-	if h := k.hold.current; h != nil && (!k.route.IsHeld || k.fenced != notFenced) {
+// noteHold announces the start of a hold, and forgets it when another route or a fence has replaced
+// it.
+func (k *reconciler) noteHold() {
+	switch h := k.hold.current; {
+	case h == nil:
+	case !k.route.IsHeld || k.fenced != notFenced:
 		close(h.ended)
 		k.hold.current, k.hold.openedAt = nil, time.Now()
+	case !k.hold.hasBegun:
+		close(h.began)
+		k.hold.hasBegun = true
 	}
 }
 

@@ -24,6 +24,8 @@ type Admin interface {
 	AllowSessionMoves(ctx context.Context, cluster string, on bool) (eased bool, err error)
 	// AttachedSessions lists the sessions that have a connection to the writer only for a time.
 	AttachedSessions(ctx context.Context, hg proxysql.Hostgroups) ([]proxysql.AttachedSession, error)
+	// AdvisoryLocks tells sessions with a long advisory lock from those with a short one.
+	AdvisoryLocks(ctx context.Context) (proxysql.Locks, error)
 	// IsPoolFull reports whether the writer has no free connection in ProxySQL.
 	IsPoolFull(ctx context.Context, hg proxysql.Hostgroups) (bool, error)
 	// EndSessions ends the client sessions that hold a connection to the writer.

@@ -22,8 +22,6 @@ const (
 	firstSessionsPoll = 10 * time.Millisecond
 	// PinnedSessionsInterval is the longest time between two such readings.
 	PinnedSessionsInterval = 200 * time.Millisecond
-	// transactionPoll is the interval at which open transactions are counted while writes are paused.
-	transactionPoll = 5 * time.Millisecond
 	// PreparationTimeout is how long ProxySQL stays prepared for a switchover that has not started.
 	// The leader first waits up to 16.5 s for the slowest proxy, and then up to 5 s for the replicas.
 	PreparationTimeout = 25 * time.Second
@@ -37,22 +35,28 @@ const (
 type Preparations struct {
 	mu    sync.Mutex
 	until map[string]time.Time
-	eased map[string]bool // sessions return their connections after inserts
+	seen  map[string]preparedSessions
 }
 
-func (p *Preparations) setEased(cluster string, eased bool) {
+// preparedSessions is what the last preparation has found.
+type preparedSessions struct {
+	areEased bool // sessions return their connections after inserts
+	locks    proxysql.Locks
+}
+
+func (p *Preparations) setSessions(cluster string, s preparedSessions) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.eased == nil {
-		p.eased = map[string]bool{}
+	if p.seen == nil {
+		p.seen = map[string]preparedSessions{}
 	}
-	p.eased[cluster] = eased
+	p.seen[cluster] = s
 }
 
-func (p *Preparations) isEased(cluster string) bool {
+func (p *Preparations) sessionsOf(cluster string) preparedSessions {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.eased[cluster]
+	return p.seen[cluster]
 }
 
 func (p *Preparations) extend(cluster string, by time.Duration) {
@@ -86,12 +90,20 @@ func (p *Preparations) IsPreparing(cluster string) bool {
 func (p *Local) Prepare(ctx context.Context, cluster string) error {
 	p.Preparing.extend(cluster, PreparationTimeout)
 	eased, err := p.Admin.AllowSessionMoves(ctx, cluster, true)
-	p.Preparing.setEased(cluster, eased)
-	if err != nil || !eased {
+	easedAt, hg, seen := time.Now(), p.Specs().Clusters[cluster].Hostgroups, preparedSessions{areEased: eased}
+	defer func() { p.Preparing.setSessions(cluster, seen) }()
+	if err != nil {
 		return err
 	}
-	easedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
 	list, err := p.Admin.AttachedSessions(ctx, hg)
+	hasLock := func(s proxysql.AttachedSession) bool { return s.HasLock }
+	if slices.ContainsFunc(list, hasLock) {
+		seen.locks, err = p.Admin.AdvisoryLocks(ctx)
+	}
+	if !eased {
+		return err
+	}
+	list = slices.DeleteFunc(list, hasLock)
 	awaited := xslices.Map(list, func(s proxysql.AttachedSession) keptSession { return keptSession{last: s} })
 	for err == nil && len(awaited) > 0 && time.Since(easedAt) <= MaxSessionWait {
 		if !async.Sleep(ctx, min(firstSessionsPoll+time.Since(easedAt)/10, PinnedSessionsInterval)) {
@@ -131,21 +143,4 @@ func stillKept(awaited []keptSession, list []proxysql.AttachedSession, now time.
 		}
 	}
 	return left
-}
-
-// AwaitTransactions returns when no transaction is open on the paused writer, or after the time
-// limit. MariaDB itself does not report a transaction before its first statement. ProxySQL does not
-// either, but the session keeps its connection. If sessions also keep it after inserts,
-// AwaitTransactions does not wait.
-func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, limit time.Duration) error {
-	if !p.Preparing.isEased(cluster) {
-		return nil
-	}
-	for began := time.Now(); time.Since(began) < limit && ctx.Err() == nil; async.Sleep(ctx, transactionPoll) {
-		list, err := p.Admin.AttachedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups)
-		if !slices.ContainsFunc(list, func(s proxysql.AttachedSession) bool { return s.IsIdle }) {
-			return err
-		}
-	}
-	return nil
 }

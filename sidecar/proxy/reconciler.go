@@ -199,7 +199,7 @@ func (p *Local) reconcile(ctx context.Context, cluster string) {
 	defer stopHeld()
 	for {
 		wait := k.step(ctx)
-		k.noteEndOfHold()
+		k.noteHold()
 		timer := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():

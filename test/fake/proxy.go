@@ -98,6 +98,8 @@ func (p *Proxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxys
 	return nil, nil
 }
 
+func (p *Proxy) AdvisoryLocks(context.Context) (proxysql.Locks, error) { return proxysql.Locks{}, nil }
+
 func (p *Proxy) EndSessions(context.Context, proxysql.Hostgroups, topology.Addr) (int, error) {
 	return 1, p.Call("end sessions")
 }

@@ -103,3 +103,8 @@ func (c nodeClient) PrepareProxy(ctx context.Context, r peer.PrepareRequest) err
 	_, err := call(ctx, c.peer, func(p *process) (struct{}, error) { return struct{}{}, p.sidecar.PrepareProxy(ctx, r) })
 	return err
 }
+
+// DrainProxy implements leader.NodeClient.
+func (c nodeClient) DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error) {
+	return call(ctx, c.peer, func(p *process) (peer.DrainReply, error) { return p.sidecar.DrainProxy(ctx, r) })
+}

@@ -430,9 +430,20 @@ func (a admin) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, hard 
 // AllowSessionMoves implements sidecar.Proxy. Sessions of the world keep no connection.
 func (a admin) AllowSessionMoves(context.Context, string, bool) (bool, error) { return false, nil }
 
-// AttachedSessions implements sidecar.Proxy.
+// AttachedSessions implements sidecar.Proxy. With advisory locks, a request outlasts the holds of two
+// attempts, and has ended in the third.
 func (a admin) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	a.x.w.mu.Lock()
+	defer a.x.w.mu.Unlock()
+	if a.x.w.options.TakesLocks && a.x.w.holds <= 2*len(nodeNames) {
+		return []proxysql.AttachedSession{{ID: 1, IsIdle: true, HasLock: true}}, nil
+	}
 	return nil, nil
+}
+
+// AdvisoryLocks implements sidecar.Proxy.
+func (admin) AdvisoryLocks(context.Context) (proxysql.Locks, error) {
+	return proxysql.Locks{HasShort: true}, nil
 }
 
 // EndSessions implements sidecar.Proxy.

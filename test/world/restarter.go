@@ -33,6 +33,11 @@ func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) model.Ser
 // LongTransactions implements leader.Tester.
 func (restarter) LongTransactions(context.Context, topology.Addr) ([]string, error) { return nil, nil }
 
+// OpenTransactions implements leader.Tester.
+func (restarter) OpenTransactions(context.Context, topology.Addr) ([]time.Duration, error) {
+	return nil, nil
+}
+
 // SessionUsers implements leader.Tester.
 func (restarter) SessionUsers(context.Context, topology.Addr) ([]string, error) { return nil, nil }
 

@@ -27,6 +27,7 @@ type Schedule struct {
 	AckTimeout    time.Duration
 	IsJudged      bool
 	Throttles     bool
+	TakesLocks    bool
 	Share         int
 	Faults        []Fault
 	// Faulty names the only node whose clients may notice the faults; empty if others may too.
@@ -414,7 +415,7 @@ func (s Schedule) Run(o Options) Outcome {
 	o.Seed, o.Servers, o.SemiSync, o.KillHungProxy, o.Share = s.Seed, s.Servers, s.SemiSync, s.KillHungProxy, s.Share
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
 	o.IsJudged, o.Degrades, o.AckTimeout, o.Clones = s.IsJudged, s.Degrades, s.AckTimeout, s.Clones
-	o.Throttles = s.Throttles
+	o.Throttles, o.TakesLocks = s.Throttles, s.TakesLocks
 	create := New
 	if s.HasSites {
 		create = NewSites

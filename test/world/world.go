@@ -44,6 +44,8 @@ type Options struct {
 	IsJudged bool
 	// Throttles lets switchovers slow down the writes.
 	Throttles bool
+	// TakesLocks lets clients take advisory locks, so that a switchover needs several attempts.
+	TakesLocks bool
 	// Share is how many sidecars monitor the primary, as in a large fleet; each replica then has one.
 	// 0: all monitor everything.
 	Share int

@@ -13,10 +13,10 @@ import (
 )
 
 // AskClients limits the time for questions about client sessions.
-const AskClients = 2 * time.Second
+const AskClients = 3 * time.Second
 
 // ClientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
-// disconnect, and sessions with a long transaction or an advisory lock. A server or proxy that
+// disconnect, and sessions with a long transaction or advisory lock. A server or proxy that
 // does not answer in time counts as such a session, so that one slow answer does not end a wait.
 // Silent proxies and those of agents are not asked.
 func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) (disconnects []diagnostics.PinnedSessions,

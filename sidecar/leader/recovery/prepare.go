@@ -25,7 +25,7 @@ import (
 
 const (
 	// prepareTimeout limits the preparation of all proxies. Each proxy waits up to 11.5 s for
-	// sessions that have just inserted rows.
+	// sessions that have just inserted rows or taken a lock.
 	prepareTimeout = 16500 * time.Millisecond
 	// MaxBehind is how long a switchover waits for proxies and replicas that are behind before it is
 	// refused. It does not wait for a replica
@@ -45,6 +45,8 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
+	// OpenTransactions returns for how long each session with a transaction has been idle.
+	OpenTransactions(ctx context.Context, addr topology.Addr) ([]time.Duration, error)
 	// RemembersInsertIDs reports whether triggers or routines use the ID that an earlier statement of
 	// the session created.
 	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
@@ -57,6 +59,8 @@ type NodeClient interface {
 	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
 	// soon.
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	// DrainProxy makes one attempt to pause writes there.
+	DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error)
 }
 
 // Preparer waits for conditions that would otherwise delay or prevent a switchover.
@@ -73,7 +77,10 @@ type Preparer struct {
 	// HoldAgents lets all agents hold writes, and returns when they have opened again.
 	HoldAgents func(ctx context.Context, cluster string, h peer.Hold)
 
-	Refresher *survey.Refresher
+	Refresher  *survey.Refresher
+	Background *sync.WaitGroup
+
+	attempts attempts
 }
 
 // Prepare tells all proxies to let sessions change servers, unless applications may depend on
@@ -147,10 +154,7 @@ func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	} else if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
 		asking.Go(func() { p.PrepareAgents(ctx, p.Cluster, true) })
 	}
-	for _, n := range p.Raft.State().NodesWith(ledger.Voter, ledger.Joining) {
-		if !p.Raft.State().MayRoute(&n, p.Cluster) {
-			continue
-		}
+	for _, n := range p.nodesWithProxy() {
 		asking.Go(func() {
 			if err := p.NodeClient(n.Name).PrepareProxy(ctx, r); err != nil && r.Hold.For == 0 {
 				p.Log.Warn("cannot prepare proxy for switchover", "node", n.Name, "error", err)
@@ -160,14 +164,16 @@ func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	asking.Wait()
 }
 
-// awaitEmptyTransactions waits for transactions that MariaDB does not report, because they have
-// executed no statement yet. It returns the step with the time that is left for the others.
-func (p *Preparer) awaitEmptyTransactions(ctx context.Context, step model.Step) model.Step {
+// awaitUnreported waits for what only the proxies show: short advisory locks, and transactions that
+// have executed no statement on MariaDB. It returns the step with the time that is left for the
+// other transactions.
+func (p *Preparer) awaitUnreported(ctx context.Context, step model.Step) model.Step {
 	if step.Kind != model.SetReadOnly || step.GracePeriod <= 0 || step.ProxiesAreIdle {
 		return step
 	}
 	c := p.Refresher.InputOf(nil)
-	if from := c.Snapshot.Server(step.Target); !from.Fresh() || from.State.Flavor != string(gtid.MariaDB) {
+	from, mayHaveLocks := c.Snapshot.Server(step.Target), c.Intent != nil && p.attemptsOf(c.Intent).areNeeded
+	if !from.Fresh() || (from.State.Flavor != string(gtid.MariaDB) && !mayHaveLocks) {
 		return step
 	}
 	mayStillSend := func(x topology.Proxy) bool { return !x.Agent && (!x.IsWriterIdle || x.Epoch <= c.Snapshot.Route.Epoch) }

@@ -33,9 +33,10 @@ import (
 type Consensus interface{ State() *ledger.State }
 
 const (
-	// RetryPause is the pause after a stage that failed or only waited. Without it, the leader would
-	// send requests to the server continuously.
-	RetryPause = 200 * time.Millisecond
+	// RetryPause is the pause after a stage that failed, and the longest one after a stage that only
+	// waited. Without it, the leader would send requests to the server continuously.
+	RetryPause    = 200 * time.Millisecond
+	shortestPause = 2 * time.Millisecond
 	// SettleSteps is how long the end of a recovery waits for running optional steps, so that its
 	// history includes them.
 	SettleSteps = time.Second
@@ -129,10 +130,11 @@ func (r *Recovery) ExecuteStage(ctx context.Context, c *assess.Cluster, stage mo
 	}
 	if !r.runStage(ctx, c, now) {
 		r.abortSwitchover(ctx, c.Input)
-	} else if !slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
-		return true
+		async.Sleep(ctx, RetryPause)
+	} else if slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
+		// Most waits, as for a replica to connect, end within milliseconds.
+		async.Sleep(ctx, min(RetryPause, shortestPause+time.Since(c.RecoveryStart())/10))
 	}
-	async.Sleep(ctx, RetryPause)
 	return true
 }
 
@@ -209,7 +211,7 @@ func (r *Recovery) Act(ctx context.Context, step model.Step, also ...topology.Ad
 			Error: fmt.Sprintf("%s: %v: %v", step, runner.ErrNotSent, err),
 		}
 	}
-	res, _ := r.Runner.Executor.Execute(ctx, r.Preparer.awaitEmptyTransactions(bounded, step), also...)
+	res, _ := r.Runner.Executor.Execute(ctx, r.Preparer.awaitUnreported(bounded, step), also...)
 	return res
 }
 
@@ -220,7 +222,9 @@ func (r *Recovery) commitStep(ctx context.Context, c *assess.Cluster, step model
 	case model.Conclude:
 		r.endOptionalSteps(ctx)
 	case model.HoldWrites:
-		r.Preparer.AwaitEndOfLongTransactions(ctx, c.Intent)
+		if attempt := r.Preparer.TryPause(ctx, c.Intent); attempt != nil {
+			return *attempt // the next plan has this step again
+		}
 	}
 	steps := r.TakeSteps()
 	cmd := r.CommandOf(c, step, steps)
@@ -278,6 +282,9 @@ func (r *Recovery) CommandOf(c *assess.Cluster, step model.Step, steps []model.S
 	}
 	if cmd.Conclude != nil {
 		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = diagnosis.WriteInterruption(c)
+		if held := r.Preparer.attemptsOf(c.Intent).heldAt; !held.IsZero() && held.Before(cmd.Conclude.WritesHeldAt) {
+			cmd.Conclude.WritesHeldAt = held
+		}
 	}
 	return cmd
 }
@@ -331,7 +338,8 @@ func (r *Recovery) endProxyWait() {
 func (r *Recovery) record(res model.StepResult) {
 	r.mu.Lock()
 	last := len(r.steps) - 1
-	same := last >= 0 && r.steps[last].Step.Key() == res.Step.Key() &&
+	isAttempt := res.Step.Kind == model.HoldWrites && res.Step.OnlyWaits
+	same := last >= 0 && !isAttempt && r.steps[last].Step.Key() == res.Step.Key() &&
 		phrase.WithoutMeasurements(r.steps[last].Step.Reason) == phrase.WithoutMeasurements(res.Step.Reason)
 	again := same && r.steps[last].Error != "" && !res.Step.OnlyWaits
 	goesOn := (same && res.Step.OnlyWaits) || (again &&
