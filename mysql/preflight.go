@@ -86,7 +86,7 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 // runPreflight checks what the steps of a failover need on this server, apart from the logins.
 func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password) model.Preflight {
 	found := model.Preflight{At: began, Expiries: expiries(a.cfg.TLS), Rights: a.rights(ctx),
-		Appliers: a.countAppliers(ctx)}
+		Appliers: a.countAppliers(ctx), Replication: a.replicationRules(ctx)}
 	obstacle := func(no *model.Refusal) { found.Obstacles = append(found.Obstacles, *no) }
 	r, err := a.readForPromotion(ctx)
 	if err != nil {

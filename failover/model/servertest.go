@@ -104,6 +104,18 @@ type Preflight struct {
 	// Rights has a checksum of the hosts, the unsalted passwords and the write privileges of each
 	// user. It has 16 bits, so that it does not reveal a password.
 	Rights map[string]uint16 `json:"rights,omitempty"`
+	// Replication is what the replication account demands of replicas.
+	Replication ReplicationRules `json:"replication,omitzero"`
+}
+
+// ReplicationRules are the conditions of the replication account on one server.
+type ReplicationRules struct {
+	// Hosts is a checksum of the hosts that it allows; 0: unknown.
+	Hosts uint32 `json:"hosts,omitempty"`
+	// NeedsTLS is true if it requires TLS, and Remora's configuration does not turn that on.
+	NeedsTLS bool `json:"needs_tls,omitempty"`
+	// NeedsCertificate is true if it requires a certificate, and that configuration names none.
+	NeedsCertificate bool `json:"needs_certificate,omitempty"`
 }
 
 // Expiry is the end of a certificate or a password.

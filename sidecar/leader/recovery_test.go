@@ -51,11 +51,11 @@ func TestThePauseAfterAStepThatOnlyWaits(t *testing.T) {
 		f.ports.Servers = map[string]runner.Servers{"main": fake.SlowServers(0)}
 		d := f.newTerm(1).Controller("main")
 		began := time.Now()
-		for range 10 {
+		for range 17 { // the first seven pauses are shorter
 			d.recovery.Advance(context.Background(), assess.Of(stalled()), plan.Remaining(assess.Of(stalled())))
 		}
 		if took := time.Since(began); took < 10*recovery.RetryPause {
-			t.Errorf("ten times within %s", took)
+			t.Errorf("17 times within %s", took)
 		}
 		if steps := d.recovery.TakeSteps(); len(steps) != 1 || steps[0].Took.D() < 9*recovery.RetryPause {
 			t.Errorf("on record: %+v", steps)

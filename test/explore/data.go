@@ -153,7 +153,7 @@ func (r *run) checkReplicasFollow(ctx context.Context, h *history, primary *comp
 	rows, _ := readRows(ctx, primary)
 	for _, c := range r.servers {
 		own, err := readRows(ctx, c)
-		_, isMember := r.sample(ctx).readers[c.index] // an operator may have removed it
+		_, isMember := h.samples[len(h.samples)-1].readers[c.index] // an operator may have removed it
 		if err != nil || c == primary || !isMember {
 			continue
 		}

@@ -51,11 +51,36 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(server.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
 	}
+	if instead := actionsAfterFailures(c, stages[0]); len(instead) > 0 {
+		return impossible(cause, append(actions, instead...)...)
+	}
 	if slices.ContainsFunc(stages[0], func(s model.Step) bool { return s.Kind.Info().Executor == model.ByProxies }) {
 		actions = append(BlockingProxyActions(c), actions...)
 	}
 	return impossible(cause+failingStep(c, stages[0]),
 		slices.Concat(actions, waitingActions(c, stages[0][0]), cancelActions(c))...)
+}
+
+// actionsAfterFailures proposes what to do if a step of the open recovery keeps failing; nothing if
+// none does. Nothing then suggests that waiting helps.
+func actionsAfterFailures(c *assess.Cluster, stage model.Stage) []advice.Action {
+	const usual = 5 * time.Second
+	t, keepsFailing := xslices.Find(c.Attempts.Of(model.OwnerRecovery), func(t model.Attempt) bool {
+		return t.Failed() && !t.IsTimeout && t.Last.Sub(t.First) >= usual && slices.ContainsFunc(stage, t.AppliesTo)
+	})
+	if !keepsFailing {
+		return nil
+	}
+	page := symptomsPage + "#a-failover-takes-long"
+	if t.Step.Kind == model.ApplyRelayLog {
+		page = relayLogPage
+	}
+	list := []advice.Action{read(page, t.Step.Target).Saying("remove the cause of this error, and the %s continues",
+		c.Intent.Kind)}
+	if guard.RefuseWritable(c, guard.Cancellation) == nil {
+		list = append(list, advice.CancelRecovery.On(c.PrimaryAddr))
+	}
+	return list
 }
 
 // reversedActions proposes what to do while a recovery is cancelled, or reopens its old primary.

@@ -124,9 +124,9 @@ func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
 
 // repairConnection proposes what to do about a replica that cannot connect to its running source.
 func repairConnection(c *assess.Cluster, s *assess.Server, src *assess.Channel) advice.Action {
-	if t := c.RecentTest(src.Source); t != nil && t.Replication != "" {
+	if why := c.WhyRefusesReplicas(src.Source); why != "" {
 		return read(stoppedPage, src.Source).Saying("correct the replication account on %s, which refuses it: %s",
-			src.Source, t.Replication)
+			src.Source, why)
 	}
 	return read(unreachablePage, s.Addr).Saying("find out why the replica receives nothing from %s", src.Addr)
 }

@@ -92,6 +92,41 @@ func TestReadyNeedsServersWithoutAnError(t *testing.T) {
 	})
 }
 
+// The replicas must log in to the future primary, whether Remora can try their account or not.
+func TestReadyNeedsAnAccountThatTheReplicasCanUse(t *testing.T) {
+	scene.CheckMany(t, 1, func(t *rapid.T) {
+		b := tested("b", "c")
+		tls := scene.OneOf(t, "tls", topology.ChannelTLS{}, topology.ChannelTLS{On: true},
+			topology.ChannelTLS{On: true, Cert: "replica.pem"})
+		rules := scene.OneOf(t, "rules", model.ReplicationRules{Hosts: 1}, model.ReplicationRules{Hosts: 2},
+			model.ReplicationRules{Hosts: 1, NeedsTLS: true},
+			model.ReplicationRules{Hosts: 1, NeedsTLS: true, NeedsCertificate: true})
+		untested := scene.OneOf(t, "untested", "", "access denied")
+		testOf(b, "a").Preflight.Replication.Hosts = 1
+		scene.Source(b.Inst("b")).TLS, scene.Source(b.Inst("c")).TLS = tls, tls
+		changed := testOf(b, scene.OneOf(t, "server", "b", "c"))
+		changed.Preflight.Replication, changed.Untested = rules, untested
+		isProved := (tls.On || !rules.NeedsTLS) && (tls.Cert != "" || !rules.NeedsCertificate)
+		isProved = isProved && (untested == "" || rules.Hosts == 1)
+		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != isProved {
+			t.Fatal(r.Message)
+		}
+	})
+}
+
+func TestNobodyIsToldToWaitForAStepThatKeepsFailing(t *testing.T) {
+	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-90")).Kill("a").Begin()
+	fenced(b)
+	step := decision.Examine(b.Assessed()).Plan[0][0]
+	for _, ago := range []time.Duration{time.Minute, 0} {
+		failed := model.StepResult{Step: step, Started: scene.Noon.Add(-ago), Error: "an error that nobody knows"}
+		b.Case.Attempts = b.Case.Attempts.With(model.OwnerRecovery, failed, nil)
+	}
+	if text := scene.ActionText(decision.Examine(b.Assessed()).Next.Actions); strings.Contains(text, "Wait") {
+		t.Errorf("%s: %s", step, text)
+	}
+}
+
 func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*scene.Builder)

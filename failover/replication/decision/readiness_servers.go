@@ -63,10 +63,10 @@ func (x *preflight) mayHaveLastCommit(s *assess.Server) bool {
 
 // tryAsDonor examines whether the future primary could fetch the last commit from a replica.
 func (x *preflight) tryAsDonor(s *assess.Server) {
-	if t := x.RecentTest(s.Addr); x.mayHaveLastCommit(s) && t != nil && t.Replication != "" {
+	if why := x.WhyRefusesReplicas(s.Addr); x.mayHaveLastCommit(s) && why != "" {
 		x.add(model.Refusal{Rule: "preflight", Subject: s.Addr, Remedy: "follow the advice of `remora doctor`",
 			Message: fmt.Sprintf("%s may be the only replica with the last commit, and it refuses the replication "+
-				"account: %s", s.Addr, t.Replication)})
+				"account: %s", s.Addr, why)})
 	}
 }
 
@@ -78,7 +78,7 @@ func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal
 	}
 	account := "the replication account has logged in"
 	if t := x.LastTest(s.Addr); t != nil && t.Untested != "" {
-		account = "the replication account could not be tested"
+		account = "the replication account could not be tried, but its rules show no obstacle"
 	}
 	x.evidence = append(x.evidence, fmt.Sprintf("%s %s: in the last preflight, Remora had all privileges, and %s. "+
 		"Neither its replication nor a step there has an error", s.Addr, role, account))

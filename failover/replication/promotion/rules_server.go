@@ -116,11 +116,8 @@ func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 }
 
 func refusesReplication(s *selection, x *Candidate) *reason.Reason {
-	t := s.RecentTest(x.Addr)
-	if t == nil || t.Replication == "" {
-		return nil
-	}
-	return say.RejectsReplication.Reason(x.Addr, t.Replication)
+	why := s.WhyRefusesReplicas(x.Addr)
+	return say.RejectsReplication.If(why != "", x.Addr, why)
 }
 
 func refusesApplications(s *selection, x *Candidate) *reason.Reason {

@@ -66,7 +66,8 @@ type Recovery struct {
 	proxyWait  time.Time // since when the leader waits for proxies to fence writes
 	// proxyWaitStep is valid only while proxyWait is not zero. The cycle owns it.
 	proxyWaitStep model.Step
-	optionalEnd   time.Time // when the last optional step ended
+	waitPause     time.Duration // the last pause after a stage that only waited. The cycle owns it.
+	optionalEnd   time.Time     // when the last optional step ended
 	// uncertain is a command for the intent uncertainOf that may still be committed; nil: none.
 	uncertain   *ledger.Command
 	uncertainOf string
@@ -133,7 +134,10 @@ func (r *Recovery) ExecuteStage(ctx context.Context, c *assess.Cluster, stage mo
 		async.Sleep(ctx, RetryPause)
 	} else if slices.ContainsFunc(now, func(s model.Step) bool { return s.OnlyWaits }) {
 		// Most waits, as for a replica to connect, end within milliseconds.
-		async.Sleep(ctx, min(RetryPause, shortestPause+time.Since(c.RecoveryStart())/10))
+		r.waitPause = min(RetryPause, max(shortestPause, 2*r.waitPause))
+		async.Sleep(ctx, r.waitPause)
+	} else {
+		r.waitPause = 0
 	}
 	return true
 }
