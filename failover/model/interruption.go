@@ -81,7 +81,8 @@ func (r *Recovery) lastWritable() time.Time {
 	if r.Intent.followsFailure() || !r.Intent.LastWritable.IsZero() {
 		return r.Intent.LastWritable
 	}
-	if n := slices.IndexFunc(r.Steps, func(s StepResult) bool { return s.Step.Kind == HoldWrites }); n >= 0 {
+	isPause := func(s StepResult) bool { return s.Step.Kind == HoldWrites && !s.Step.OnlyWaits } // and no attempt
+	if n := slices.IndexFunc(r.Steps, isPause); n >= 0 {
 		return r.Steps[n].Started
 	}
 	return r.Intent.At

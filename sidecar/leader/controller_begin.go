@@ -37,9 +37,7 @@ func (ctl *Controller) begin(ctx context.Context, assessed *assess.Cluster, dec 
 	if dec.Intent.Regroups() { // a later step pauses the writes
 		epoch = ctl.preparer.WithdrawReads(ctx, c, dec.Intent)
 	} else if dec.Intent.Kind == model.KindSwitchover && dec.Intent.Request != "" { // otherwise writes may hang
-		for a := ctl.preparer.TryPause(ctx, dec.Intent); a != nil; a = ctl.preparer.TryPause(ctx, dec.Intent) {
-			attempts = append(attempts, *a)
-		}
+		attempts = ctl.preparer.AwaitPause(ctx, dec.Intent)
 	}
 	if err := ctl.Ports.Consensus.Confirm(ctx); err != nil {
 		return fmt.Errorf("%s: the %s was not started, because this node may no longer be the leader: %w", ctl.cluster,

@@ -171,6 +171,7 @@ func TestTheQueryRulesOfTheTutorialKeepLocksOnThePrimary(t *testing.T) {
 		"SELECT GET_LOCK(?,?)": "10", "select release_lock (?)": "10", "SELECT RELEASE_ALL_LOCKS()": "10",
 		"SELECT * FROM t FOR UPDATE SKIP LOCKED": "10", "SELECT * FROM t LOCK IN SHARE MODE": "10",
 		"SELECT LAST_INSERT_ID()": "10", "SELECT NEXT VALUE FOR s": "10", "SELECT @a": "10", "SELECT * FROM t": "20",
+		"SELECT @@GLOBAL.read_only AS Value": "10",
 	} {
 		i := slices.IndexFunc(rules, func(r []string) bool { return regexp.MustCompile("(?i)" + r[1]).MatchString(digest) })
 		if i < 0 || rules[i][2] != hostgroup {

@@ -10,7 +10,7 @@ import (
 // Each fault strikes at each phase of the three attempts: in a hold, between two holds, and when the
 // pause replaces the last one. The world fails a run that loses a commit or leaves writes held.
 func TestTheAttemptsOfASwitchoverCanBeInterrupted(t *testing.T) {
-	const at, attemptsTake = 4 * time.Second, 1200 * time.Millisecond
+	const at, attemptsTake = 4 * time.Second, 1300 * time.Millisecond
 	bin := newSimulator(t)
 	for _, isSemiSync := range []bool{true, false} {
 		play := func(faults ...Fault) result {

@@ -20,8 +20,13 @@ import (
 // An attempt is a hold: it is not stored, ends by itself, and proves nothing. If the transactions
 // end during it, the stored pause replaces it, and the plan waits for them again.
 
-// transactionsPoll is the time between two readings of the primary's transactions in an attempt.
-const transactionsPoll = 5 * time.Millisecond
+const (
+	// transactionsPoll is the time between two readings of the primary's transactions in an attempt.
+	transactionsPoll = 5 * time.Millisecond
+	// shortestOpening is the time between two attempts. A proxy opens a little later than the leader
+	// expects, and skips a hold that comes within [model.HoldOpening].
+	shortestOpening = 3 * model.HoldOpening / 2
+)
 
 // attempts is the state of the attempts of one switchover. The turn of the cluster owns it.
 type attempts struct {
@@ -30,39 +35,51 @@ type attempts struct {
 	count     int
 	until     time.Time // no attempt begins later
 	opensAt   time.Time // the end of the last hold
-	heldAt    time.Time // the start of the hold that the pause has replaced; zero: none
 }
 
-// TryPause finds the moment at which a switchover pauses writes. It returns nil if the caller must
-// commit the pause now. Otherwise it returns the attempt, after which writes continue.
-func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) *model.StepResult {
+// TryPause finds the moment at which a switchover pauses writes. If the step of the result only
+// waits, the attempt has failed, and writes continue. Otherwise the caller must commit the pause now.
+// No write has waited for it before the result has started.
+func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepResult {
 	a := &p.attempts
 	if a.of != in.Request || a.count == 0 {
 		*a = attempts{of: in.Request, until: time.Now().Add(in.TimeForAttempts() - max(0, time.Since(in.At)))}
 		a.areNeeded = in.Request != "" && p.needsAttempts(ctx, in.From)
 	}
-	a.heldAt = time.Time{}
 	if !a.areNeeded {
 		p.AwaitEndOfLongTransactions(ctx, in)
-		return nil
+	} else if a.count > 0 { // the same rhythm could meet each request at the same point
+		async.Sleep(ctx, time.Until(a.opensAt)+shortestOpening+random.N(model.HoldOpening))
 	}
-	if a.count > 0 { // the same moment could meet the same request again
-		async.Sleep(ctx, time.Until(a.opensAt)+model.HoldOpening+random.N(model.HoldOpening))
-	}
-	if !p.awaitChance(ctx, in.From) {
-		return nil
+	isWorthwhile := a.areNeeded && p.awaitChance(ctx, in.From)
+	res := model.StepResult{Step: model.Step{Kind: model.HoldWrites, Target: in.From}, Started: time.Now(),
+		Node: p.Config.Node}
+	if !isWorthwhile {
+		return res
 	}
 	a.count++
-	began, length := time.Now(), model.AttemptLength(a.count)
-	a.opensAt = began.Add(length)
+	length := model.AttemptLength(a.count)
 	why := p.drain(ctx, in.From, length)
-	if why == "" {
-		a.heldAt = began
-		return nil
+	res.Took, a.opensAt = topology.Duration(time.Since(res.Started)), res.Started.Add(length)
+	if why != "" {
+		res.Took, res.Step.OnlyWaits = topology.Duration(length), true
+		res.Step.Reason = fmt.Sprintf("attempt %d: %s, so writes continue", a.count, why)
 	}
-	return &model.StepResult{Started: began, Took: topology.Duration(length), Node: p.Config.Node,
-		Step: model.Step{Kind: model.HoldWrites, Target: in.From, OnlyWaits: true,
-			Reason: fmt.Sprintf("attempt %d: %s, so writes continue", a.count, why)}}
+	return res
+}
+
+// AwaitPause repeats TryPause for a switchover whose intent is the pause. It returns the steps that
+// belong into its record.
+func (p *Preparer) AwaitPause(ctx context.Context, in *model.Intent) (steps []model.StepResult) {
+	for {
+		res := p.TryPause(ctx, in)
+		if !p.attempts.areNeeded {
+			return nil
+		}
+		if steps = append(steps, res); !res.Step.OnlyWaits {
+			return steps
+		}
+	}
 }
 
 // needsAttempts asks the proxies and the primary. Without an answer, the switchover pauses at once.
@@ -153,14 +170,6 @@ func (p *Preparer) nodesWithProxy() []ledger.Node {
 	state := p.Raft.State()
 	return slices.DeleteFunc(state.NodesWith(ledger.Voter, ledger.Joining),
 		func(n ledger.Node) bool { return !state.MayRoute(&n, p.Cluster) })
-}
-
-// attemptsOf returns the attempts of an intent; the zero value if this leader has made none.
-func (p *Preparer) attemptsOf(in *model.Intent) attempts {
-	if p.attempts.of != in.Request {
-		return attempts{}
-	}
-	return p.attempts
 }
 
 // NoteAttempts adds the attempts before the intent of a switchover to its steps.

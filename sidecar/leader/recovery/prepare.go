@@ -172,7 +172,7 @@ func (p *Preparer) awaitUnreported(ctx context.Context, step model.Step) model.S
 		return step
 	}
 	c := p.Refresher.InputOf(nil)
-	from, mayHaveLocks := c.Snapshot.Server(step.Target), c.Intent != nil && p.attemptsOf(c.Intent).areNeeded
+	from, mayHaveLocks := c.Snapshot.Server(step.Target), p.attempts.areNeeded
 	if !from.Fresh() || (from.State.Flavor != string(gtid.MariaDB) && !mayHaveLocks) {
 		return step
 	}

@@ -226,9 +226,11 @@ func (r *Recovery) commitStep(ctx context.Context, c *assess.Cluster, step model
 	case model.Conclude:
 		r.endOptionalSteps(ctx)
 	case model.HoldWrites:
-		if attempt := r.Preparer.TryPause(ctx, c.Intent); attempt != nil {
-			return *attempt // the next plan has this step again
+		attempt := r.Preparer.TryPause(ctx, c.Intent)
+		if attempt.Step.OnlyWaits {
+			return attempt // the next plan has this step again
 		}
+		res.Started = attempt.Started
 	}
 	steps := r.TakeSteps()
 	cmd := r.CommandOf(c, step, steps)
@@ -286,9 +288,6 @@ func (r *Recovery) CommandOf(c *assess.Cluster, step model.Step, steps []model.S
 	}
 	if cmd.Conclude != nil {
 		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = diagnosis.WriteInterruption(c)
-		if held := r.Preparer.attemptsOf(c.Intent).heldAt; !held.IsZero() && held.Before(cmd.Conclude.WritesHeldAt) {
-			cmd.Conclude.WritesHeldAt = held
-		}
 	}
 	return cmd
 }
