@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // The examples name these images.
@@ -186,6 +187,10 @@ func install(t *testing.T) *cluster {
 	c.remora("cluster manage main")
 	c.remora("switchover main")
 	c.settle()
+	c.await("a failover without loss", func() bool {
+		s := c.status()
+		return s.Durability == policy.SemiSync && s.Readiness.Level == model.ReadyWithoutLoss
+	})
 	_, err = helm("test", "remora", "-n", c.namespace)
 	must(t, err)
 	c.kubectl("delete pod remora-test")
