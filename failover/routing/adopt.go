@@ -106,6 +106,11 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
 		r.Remedy = say.StartPossiblePrimary(down.Addr)
 		r.Action = new(advice.StartServer.On(down.Addr).Saying("%s", say.MayBePrimary))
+		if down.Reach == topology.Stuck || down.AcceptsLogins() { // it runs
+			r.Remedy = fmt.Sprintf("find out why Remora cannot read %s", down.Addr)
+			r.Action = new(advice.Read.On(down.Addr).Seeing("docs/on-call/symptoms.md#a-server-does-not-answer").
+				Saying("%s", say.MayBePrimary))
+		}
 		return r
 	}
 	if r.Subject != "" {

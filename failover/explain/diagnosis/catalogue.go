@@ -45,6 +45,7 @@ func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(strin
 type hit struct {
 	server   topology.Addr
 	node     string
+	title    string // replaces that of the problem
 	sentence string
 	evidence []string
 	variant  model.Code
@@ -109,7 +110,7 @@ func Analyze(c *assess.Cluster) []model.Finding {
 			}
 			x := model.Finding{
 				Code: p.Code, Server: h.server, Node: h.node, Priority: p.Priority,
-				Title:   phrase.Title(p.Title, cmp.Or(string(h.server), h.node)),
+				Title:   phrase.Title(cmp.Or(h.title, p.Title), cmp.Or(string(h.server), h.node)),
 				Message: h.sentence, Evidence: h.evidence, Recovery: p.Recovery,
 				Actions: p.actionsFor(c, h),
 			}

@@ -29,6 +29,7 @@ const (
 	hungProxyPage   = emergencyPage + "#a-proxysql-that-does-not-answer"
 	takeoverPage    = "docs/optional/standby.md#take-over"
 	unappliedPage   = "docs/optional/standby.md#an-unapplied-relay-log"
+	repairPage      = "docs/reference/messages.md#repairfailing"
 	serversPage     = "docs/operate/servers.md"
 )
 

@@ -16,8 +16,13 @@ var intermediateProblems = []Problem{
 			"DeadIntermediateMasterWithSingleReplicaFailingToConnect", "DeadIntermediateMasterAndSomeReplicas", "DeadIntermediateMasterAndReplicas"},
 		Title: "SUBJECT {is|are} down, so {its|their} replicas cannot replicate",
 		match: intermediates(func(c *assess.Cluster, s *assess.Server, t tally) (hit, bool) {
-			h := hitf(s.Addr, "intermediate primary %s is dead, leaving %s without a source (reachable replicas: %d)%s",
-				s.Addr, phrase.Count(t.all, "replica"), t.valid, downtimeNote(c, s.Addr))
+			title, failure := "", "is dead"
+			if s.AcceptsLogins() {
+				title, failure = "The replicas of SUBJECT receive nothing", "accepts logins but sends nothing"
+			}
+			h := hitf(s.Addr, "intermediate primary %s %s, leaving %s without a source (reachable replicas: %d)%s",
+				s.Addr, failure, phrase.Count(t.all, "replica"), t.valid, downtimeNote(c, s.Addr))
+			h.title = title
 			return withEvidence(c, h, variant{"DeadIntermediateMasterAndReplicas", t.valid == 0},
 				variant{"DeadIntermediateMasterAndSomeReplicas", t.valid < t.all},
 				variant{"DeadIntermediateMasterWithSingleReplicaFailingToConnect", t.all == 1 && t.connecting == 1},

@@ -189,8 +189,12 @@ func deadPrimary(c *assess.Cluster) []hit {
 	default:
 		rest += ", although all replicas are reachable"
 	}
-	h.sentence = fmt.Sprintf("primary %s is dead: %d of %d sidecars cannot reach it, and %s%s", c.PrimaryAddr,
-		len(c.ObserversOfFailure(c.Primary)), len(c.Snapshot.Observers), rest, c.ForeignSourcesNote())
+	failure := fmt.Sprintf("is dead: %d of %d sidecars cannot reach it", len(c.ObserversOfFailure(c.Primary)),
+		len(c.Snapshot.Observers))
+	if c.Primary.AcceptsLogins() {
+		h.title, failure = "Primary SUBJECT does not answer queries", "counts as failed: "+c.WhyUnreadable(c.PrimaryAddr)
+	}
+	h.sentence = fmt.Sprintf("primary %s %s, and %s%s", c.PrimaryAddr, failure, rest, c.ForeignSourcesNote())
 	return []hit{withEvidence(c, h,
 		variant{"DeadCoMaster", isRing && t.valid == t.all}, variant{"DeadCoMasterAndSomeReplicas", isRing},
 		variant{"DeadMasterWithoutReplicas", t.all == 0}, variant{"DeadMasterAndReplicas", h.isFinal},

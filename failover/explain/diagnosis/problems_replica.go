@@ -278,7 +278,7 @@ func repairReplication(c *assess.Cluster, s *assess.Server) advice.Action {
 	case len(stops) == 0:
 		return startReplication(c, s)
 	case !repair.NeedsRepairByHand(c, s, stops) && repair.WhyNotRestart(c, s, src) == nil:
-		return advice.Wait.Now().Saying("Remora is restarting replication")
+		return awaitRepair(c, s.Addr, advice.Wait.Now().Saying("Remora is restarting replication"))
 	case haveAllStoppedAlike(c, s):
 		return read(stoppedPage, s.Addr).Saying("compare the rows of primary %s with those of the replicas. All replicas "+
 			"have stopped at the same transaction, so the primary may be the one that differs. Do not skip the transaction",

@@ -120,7 +120,8 @@ func explainWrites(c *assess.Cluster) model.Writes {
 		why := repair.WhyNotOpen(c)
 		if why == nil {
 			return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora is making it writable.", c.PrimaryAddr,
-				c.Primary.ReadOnlyWords()), advice.Wait.Now()).Because(seenOn(c.Primary, topology.CauseReadOnly))
+				c.Primary.ReadOnlyWords()), awaitRepair(c, c.PrimaryAddr, advice.Wait.Now())).
+				Because(seenOn(c.Primary, topology.CauseReadOnly))
 		}
 		return impossible(fmt.Sprintf("Primary %s is read-only (%s). Remora will not make it writable: %s.", c.PrimaryAddr,
 			c.Primary.ReadOnlyWords(), why), manualOpening(c)...).Because(seenOn(c.Primary, topology.CauseReadOnly))

@@ -15,7 +15,8 @@ func unblockPrimary(c *assess.Cluster) (list []advice.Action) {
 	case c.Downtime(c.PrimaryAddr) != nil:
 		list = append(list, advice.EndDowntime.On(c.PrimaryAddr))
 	case c.HasSourceAgain() && no == nil:
-		list = append(list, advice.Wait.Now().Saying("Remora is removing the old source of %s", c.PrimaryAddr))
+		list = append(list, awaitRepair(c, c.PrimaryAddr,
+			advice.Wait.Now().Saying("Remora is removing the old source of %s", c.PrimaryAddr)))
 	case c.Primary.IsReplica() && !c.Primary.MultiSource() && c.WhyOthersKeepItReadOnly() == nil:
 		list = append(list, advice.RemoveSource.On(c.PrimaryAddr).Running("STOP REPLICA; RESET REPLICA ALL").
 			Saying("do this only if it should no longer replicate from %s", c.SourceOf(c.PrimaryAddr)))
@@ -30,7 +31,11 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 	for _, s := range c.Others() {
 		switch {
 		case s.Reach == topology.Down && (!s.WasRead() || c.HasMore(s) != nil):
-			list = append(list, advice.StartServer.On(s.Addr).Saying("it may have transactions that the primary lacks"))
+			a := restoreServer(c, s)
+			if a.Kind == advice.StartServer {
+				a = a.Saying("it may have transactions that the primary lacks")
+			}
+			list = append(list, a)
 		case s.Reach == topology.Down:
 			continue
 		case !s.Fresh():
@@ -38,7 +43,7 @@ func manualOpening(c *assess.Cluster) []advice.Action {
 		case s.IsWritableOrTop() && s.IsReplica() && !c.Policy.Repair.WritableReplica:
 			list = append(list, advice.SetReadOnly.On(s.Addr).Running("SET GLOBAL read_only=1").Saying(opens))
 		case s.IsWritableOrTop() && !c.Observed:
-			return append(list, advice.Wait.Now().Saying("Remora is making %s read-only", s.Addr))
+			return append(list, awaitRepair(c, s.Addr, advice.Wait.Now().Saying("Remora is making %s read-only", s.Addr)))
 		}
 	}
 	list = append(list, advice.SetWritable.On(c.PrimaryAddr))

@@ -68,7 +68,7 @@ func waitOrResume(c *assess.Cluster) advice.Action {
 	if no := c.RefuseInactive(); no != nil {
 		return actionOf(*no)
 	}
-	return advice.Wait.Now().Saying("Remora restores writes by itself")
+	return awaitRepair(c, "", advice.Wait.Now().Saying("Remora restores writes by itself"))
 }
 
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to

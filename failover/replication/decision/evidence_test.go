@@ -1,6 +1,7 @@
 package decision_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,6 +128,23 @@ func TestNobodyIsToldToWaitForAStepThatKeepsFailing(t *testing.T) {
 	}
 }
 
+func TestNobodyIsToldToWaitForARepairThatKeepsFailing(t *testing.T) {
+	b := scene.Primary("a", scene.With(func(st *topology.State) {
+		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
+	})).Replica("b")
+	advice := func() string { return scene.ActionText(decision.Examine(b.Assessed()).Writes.Actions) }
+	if !strings.Contains(advice(), "Wait") {
+		t.Fatalf("before the first attempt: %s", advice())
+	}
+	for _, step := range slices.Repeat(decision.Examine(b.Assessed()).Repairs, 2) {
+		failed := model.StepResult{Step: step, Started: scene.Noon, Error: "an error that nobody knows"}
+		b.Case.Attempts = b.Case.Attempts.With(model.OwnerRepair, failed, nil)
+	}
+	if text := advice(); strings.Contains(text, "Wait") || !strings.Contains(text, "nobody knows") {
+		t.Error(text)
+	}
+}
+
 func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*scene.Builder)
@@ -192,9 +210,12 @@ func TestAServerThatAcceptsLoginsIsNotCalledDown(t *testing.T) {
 			v := &b.Inst(name).Views[n]
 			v.Reach, v.Failures, v.AcceptsLogin = topology.TimedOut, 10, true
 		}
-		next := decision.Examine(b.Assessed()).Next
-		text := next.Cause + scene.ActionText(next.Actions)
-		if !strings.Contains(text, "accepts logins") || strings.Contains(text, "is down") || strings.Contains(text, "Start or") {
+		v := decision.Examine(b.Assessed())
+		text := v.Next.Cause + scene.ActionText(v.Next.Actions)
+		for _, x := range v.Findings {
+			text += " " + x.Title + " " + x.Message
+		}
+		if !strings.Contains(text, "accepts logins") || regexp.MustCompile("is down|is dead|Start or").MatchString(text) {
 			t.Errorf("%s: %s", name, text)
 		}
 	}
