@@ -24,6 +24,12 @@ func (a *actor) usableAccounts(ctx context.Context) []string {
 	return a.names(ctx, a.session.Dialect.Texts().UsableAccounts, accountLimit)
 }
 
+// tlsAccounts returns the sorted names of the users that can log in only with TLS.
+func (a *actor) tlsAccounts(ctx context.Context) []string {
+	return a.names(ctx, "SELECT User AS name FROM mysql.user GROUP BY User "+
+		"HAVING @@global.require_secure_transport OR SUM(ssl_type = '') = 0", accountLimit)
+}
+
 // databases returns the names of the databases, sorted; nil if they cannot be read.
 func (a *actor) databases(ctx context.Context) []string {
 	return a.names(ctx, "SELECT SCHEMA_NAME AS name FROM information_schema.SCHEMATA", model.MaxDatabases)

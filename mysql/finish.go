@@ -92,22 +92,22 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 	})
 }
 
-// OpenTransactions returns for how long each session of an application has been idle in its
-// transaction. That is 0 while it executes a statement.
-func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (rests []time.Duration, err error) {
+// OpenTransactions counts the sessions of applications that have a transaction, and those of them
+// that execute no statement.
+func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (open, idle int, err error) {
 	err = s.as(ctx, "read transactions", addr, func(ctx context.Context, a *actor) error {
 		sessions, err := a.working(ctx)
 		for _, p := range sessions {
-			switch {
-			case p.open && p.command == "Sleep":
-				rests = append(rests, p.since)
-			case p.open && p.isWorking():
-				rests = append(rests, 0)
+			if p.open && p.isWorking() {
+				open++
+			}
+			if p.open && p.command == "Sleep" {
+				idle++
 			}
 		}
 		return err
 	})
-	return rests, err
+	return open, idle, err
 }
 
 // isWorking reports whether a session has a transaction or executes a statement, except a read that

@@ -12,9 +12,9 @@ import (
 // replicationRules reads what the replication account demands of replicas. A login from this host
 // cannot show that: it has another address, and other TLS settings.
 func (a *actor) replicationRules(ctx context.Context) (rules model.ReplicationRules) {
-	rows, _ := a.session.QueryOne(ctx, "SELECT Host AS host, ssl_type AS tls FROM mysql.user WHERE User = "+
-		sqltext.Quote(a.cfg.ReplicationUser)+" ORDER BY 1") // without the privilege, they stay unknown
-	if len(rows) == 0 {
+	rows, _ := a.session.QueryOne(ctx, "SELECT Host AS host, ssl_type AS tls, @@global.require_secure_transport AS secure "+
+		"FROM mysql.user WHERE User = "+sqltext.Quote(a.cfg.ReplicationUser)+" ORDER BY 1")
+	if len(rows) == 0 { // without the privilege, they stay unknown
 		return rules
 	}
 	// A repoint adds what Remora's configuration has.
@@ -22,7 +22,7 @@ func (a *actor) replicationRules(ctx context.Context) (rules model.ReplicationRu
 	rules.NeedsCertificate = a.cfg.ReplicationTLSFiles.Cert == ""
 	for _, row := range rows {
 		rules.Hosts = crc32.Update(rules.Hosts, crc32.IEEETable, []byte(row["host"]+"\x00"))
-		rules.NeedsTLS = rules.NeedsTLS && row["tls"] != ""
+		rules.NeedsTLS = rules.NeedsTLS && (row["tls"] != "" || row.On("secure"))
 		rules.NeedsCertificate = rules.NeedsCertificate && (row["tls"] == "X509" || row["tls"] == "SPECIFIED")
 	}
 	return rules

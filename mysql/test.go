@@ -55,7 +55,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		found.LockHolder = a.foreignLockHolder(ctx)
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
-			found.Databases = a.databases(ctx)
+			found.Databases, found.TLSAccounts = a.databases(ctx), a.tlsAccounts(ctx)
 			found.HasTables = a.hasTables(ctx)
 			found.Write, found.IsLocked = a.writesFail(ctx)
 			found.Purged, found.HasReadLogs = a.purged(ctx)

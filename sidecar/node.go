@@ -319,6 +319,9 @@ func (s *Sidecar) DrainProxy(ctx context.Context, r peer.DrainRequest) (reply pe
 		return reply, fmt.Errorf("%w: cluster %.100q does not exist", api.ErrBadInput, r.Cluster)
 	case s.ports.Proxy == nil:
 		return reply, nil
+	case r.HasFailed:
+		s.local.EndDrain(r.Cluster)
+		return reply, nil
 	case r.Hold.For <= 0:
 		reply.NeedsAttempts, err = s.local.MayNeedAttempts(ctx, r.Cluster)
 		return reply, err

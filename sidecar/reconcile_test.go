@@ -57,7 +57,8 @@ func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
 	}{
 		"another cluster":          {topology.Proxy{Writer: other, Readers: []topology.Addr{other}}, false},
 		"only readers":             {topology.Proxy{Readers: []topology.Addr{other}}, false},
-		"an old copy of this one":  {topology.Proxy{Writer: other, Readers: []topology.Addr{fake.B}}, true},
+		"only the writer":          {topology.Proxy{Writer: other, Readers: []topology.Addr{fake.B}}, false},
+		"an old copy of this one":  {topology.Proxy{Writer: fake.B, Readers: []topology.Addr{other}}, true},
 		"routed by Remora earlier": {topology.Proxy{Writer: other, WasManaged: true}, true},
 		"no rows":                  {topology.Proxy{}, true},
 	} {
@@ -76,8 +77,8 @@ func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
 				f.proxy.Mu.Lock()
 				f.proxy.Now.Writer, f.proxy.Now.Readers = "", nil
 				f.proxy.Mu.Unlock()
-				if after(time.Minute); len(f.wrote()) == 0 || f.local.States.IsUnrouted("main") {
-					t.Errorf("%s, lease %t: the proxy stays untouched without the rows", name, hasLease)
+				if after(time.Minute); (len(f.wrote()) > 0) != c.isTaken || f.local.States.IsUnrouted("main") == c.isTaken {
+					t.Errorf("%s, lease %t: without the rows, the calls are %v", name, hasLease, f.wrote())
 				}
 			})
 		}

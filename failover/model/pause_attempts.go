@@ -2,13 +2,12 @@ package model
 
 import "time"
 
-// A switchover tries short pauses first, if applications rest within their transactions. Such a
+// A switchover tries short pauses first, if applications are idle within their transactions. Such a
 // transaction may wait for a second connection, and cannot end while a pause holds that.
 const (
-	// RestInTransaction is how long a session must be idle in a transaction to show that.
-	RestInTransaction = 10 * time.Millisecond
-	// PauseHandover is the end of each attempt, in which the leader commits the pause.
-	PauseHandover = 80 * time.Millisecond
+	// PauseHandover is how long a proxy whose transactions have ended waits for the stored pause, unless
+	// the leader ends the attempt.
+	PauseHandover = time.Second
 	// longestAttempts limits the time of all attempts.
 	longestAttempts = 5 * time.Second
 )
@@ -16,7 +15,7 @@ const (
 // AttemptLength returns how long writes wait in an attempt, counted from 1. Later ones are longer,
 // because transactions that overlap may all need more than 100 ms.
 func AttemptLength(n int) time.Duration {
-	return time.Duration(min(max(n-1, 1), 4))*100*time.Millisecond + PauseHandover
+	return time.Duration(min(max(n-1, 1), 4)) * 100 * time.Millisecond
 }
 
 // TimeForAttempts returns for how long after its start a switchover tries short pauses. The last

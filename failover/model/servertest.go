@@ -42,6 +42,8 @@ type ServerTest struct {
 	IsLocked bool `json:"is_locked,omitempty"`
 	// Accounts are the names of the users that can log in, sorted. Empty: they were not read.
 	Accounts []string `json:"accounts,omitempty"`
+	// TLSAccounts are those users who can log in only with TLS.
+	TLSAccounts []string `json:"tls_accounts,omitempty"`
 	// HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
 	// one.
 	HasOldAccounts bool `json:"has_old_accounts,omitempty"`
@@ -112,7 +114,7 @@ type Preflight struct {
 type ReplicationRules struct {
 	// Hosts is a checksum of the hosts that it allows; 0: unknown.
 	Hosts uint32 `json:"hosts,omitempty"`
-	// NeedsTLS is true if it requires TLS, and Remora's configuration does not turn that on.
+	// NeedsTLS is true if it or the server requires TLS, and Remora's configuration does not turn that on.
 	NeedsTLS bool `json:"needs_tls,omitempty"`
 	// NeedsCertificate is true if it requires a certificate, and that configuration names none.
 	NeedsCertificate bool `json:"needs_certificate,omitempty"`

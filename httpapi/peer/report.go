@@ -189,11 +189,13 @@ type DrainRequest struct {
 	Cluster string `json:"cluster"`
 	// Hold is the attempt. Without it, the sidecar only says whether its clients need attempts.
 	Hold Hold `json:"hold,omitzero"`
+	// HasFailed ends the last attempt, because transactions remain elsewhere.
+	HasFailed bool `json:"has_failed,omitempty"`
 }
 
 // DrainReply is the answer to a [DrainRequest].
 type DrainReply struct {
-	// NeedsAttempts is true if clients take advisory locks, or rest within transactions.
+	// NeedsAttempts is true if clients take advisory locks, or are idle in transactions.
 	NeedsAttempts bool `json:"needs_attempts,omitempty"`
 	// WasSkipped is true if the proxy has not held writes.
 	WasSkipped bool `json:"was_skipped,omitempty"`

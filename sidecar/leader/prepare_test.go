@@ -103,8 +103,8 @@ func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, er
 	return false, nil
 }
 
-func (*busyPrimary) OpenTransactions(context.Context, topology.Addr) ([]time.Duration, error) {
-	return nil, nil
+func (*busyPrimary) OpenTransactions(context.Context, topology.Addr) (open, idle int, err error) {
+	return 0, 0, nil
 }
 
 func (b *busyPrimary) AwaitShortTransactions(ctx context.Context, _ topology.Addr) error {

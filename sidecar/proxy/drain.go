@@ -46,33 +46,43 @@ func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, li
 	return err
 }
 
-// MayNeedAttempts reports whether applications take advisory locks, or rest within transactions.
+// MayNeedAttempts reports whether applications take advisory locks, or are idle in transactions.
 // They may then wait for a second connection, which a pause would hold.
 func (p *Local) MayNeedAttempts(ctx context.Context, cluster string) (bool, error) {
 	if p.Preparing.sessionsOf(cluster).locks.HasShort {
 		return true, nil
 	}
 	list, err := p.unfinished(ctx, cluster)
-	return slices.ContainsFunc(list, func(s proxysql.AttachedSession) bool {
-		return s.HasLock || s.Since >= model.RestInTransaction
-	}), err
+	return len(list) > 0, err
 }
 
-// Drain begins a hold, and returns as soon as the writer has no unfinished session. The hold lasts
-// for [model.PauseHandover] longer than Drain waits, so that a pause can replace it. isHeld is false
-// if the proxy has skipped the hold.
+// Drain begins a hold, and waits at most for a time until the writer has no unfinished session. The
+// hold then lasts until a pause replaces it, [Local.EndDrain] is called, or [model.PauseHandover] is
+// over. If sessions remain, it ends at once. isHeld is false if the proxy has skipped the hold.
 func (p *Local) Drain(ctx context.Context, cluster string, epoch uint64, length time.Duration) (unfinished int,
 	isHeld bool, err error) {
-	until := time.Now().Add(length - model.PauseHandover)
-	r := p.requestHold(cluster, epoch, length)
+	until := time.Now().Add(length)
+	r := p.requestHold(cluster, epoch, length+model.PauseHandover)
+	p.holds.drains.Store(cluster, r)
 	select {
 	case <-r.began:
+		isHeld = true
 		unfinished, err = p.awaitFinished(ctx, cluster, until)
-		return unfinished, true, err
 	case <-r.ended:
 	case <-time.After(length):
 	case <-ctx.Done():
 	}
-	p.holds.pending.CompareAndDelete(cluster, r)
-	return 0, false, nil
+	if !isHeld || unfinished > 0 {
+		p.EndDrain(cluster)
+	}
+	return unfinished, isHeld, err
+}
+
+// EndDrain ends the hold of the last [Local.Drain].
+func (p *Local) EndDrain(cluster string) {
+	if r, exists := p.holds.drains.LoadAndDelete(cluster); exists {
+		p.holds.pending.CompareAndDelete(cluster, r)
+		r.(*holdRequest).isCancelled.Store(true)
+		p.holds.changed.Notify(cluster)
+	}
 }

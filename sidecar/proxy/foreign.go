@@ -23,7 +23,8 @@ func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route)
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
-	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster, Servers: want.Servers, Rows: want.Rows}, k.groups)
+	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster, Writer: want.Writer, Servers: want.Servers,
+		Rows: want.Rows}, k.groups)
 	if err != nil {
 		// A proxy that hangs may have to be cut off, so it takes the usual way.
 		isClosed := isRefused(err) || errors.Is(err, proxysql.ErrLoginRefused)
@@ -35,30 +36,39 @@ func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route)
 	}
 	spec := k.Specs().Clusters[k.cluster]
 	members := slices.Concat(want.Servers, want.Forward, k.Servers(k.cluster), spec.Seeds)
-	others := foreignServers(p, func(a topology.Addr) bool {
-		return slices.Contains(members, a) || spec.Policy.Server(a).Ignore
-	})
-	k.States.setForeign(k.cluster, len(others) > 0)
-	if len(others) == 0 {
+	for _, r := range want.Rows {
+		members = append(members, r.Name)
+	}
+	isMember := func(a topology.Addr) bool { return slices.Contains(members, a) || spec.Policy.Server(a).Ignore }
+	// Sessions keep their default hostgroup, so the removal of the rows proves nothing.
+	k.others = foreignServers(p, k.others, isMember)
+	k.States.setForeign(k.cluster, len(k.others) > 0)
+	if len(k.others) == 0 {
 		k.isOwn = true
 		return 0, false
 	}
-	p.Conflict = fmt.Sprintf("the hostgroups %d and %d serve only %s, outside of cluster %s. Move these servers and their "+
-		"users to other hostgroups. If their clients must use %[4]s from now on, delete the rows from mysql_servers. "+
-		"Then run `LOAD MYSQL SERVERS TO RUNTIME`", k.groups.Writer, k.groups.Reader, topology.JoinAddrs(others), k.cluster)
+	p.Drift = nil // these are the changes that a route would make
+	p.Conflict = fmt.Sprintf("the hostgroups %d and %d have served %s, outside of cluster %s. Move these servers, their "+
+		"users and their rules to other hostgroups, and load all three to runtime. Let their clients reconnect, because "+
+		"open sessions keep their hostgroup. Then restart this sidecar", k.groups.Writer, k.groups.Reader,
+		topology.JoinAddrs(k.others), k.cluster)
 	k.report(p) // the leader finds out whether a row is another name of a member
 	k.logOnce("proxy not changed", "conflict", p.Conflict)
 	return k.untilLook(), true
 }
 
-// foreignServers returns the servers that a proxy uses, if Remora has never routed there and none
-// of them is a member. One member is enough, because a copy of the configuration can be old.
-func foreignServers(p topology.Proxy, isMember func(topology.Addr) bool) []topology.Addr {
-	used := topology.SortAddrs(append(slices.Clone(p.Readers), p.Writer))
-	if p.WasManaged || slices.ContainsFunc(used, isMember) {
-		return nil
+// foreignServers returns the servers outside of the cluster for which a proxy uses its hostgroups, or
+// has used them earlier. The writer decides, because an old copy of the configuration can have
+// readers that are gone.
+func foreignServers(p topology.Proxy, earlier []topology.Addr, isMember func(topology.Addr) bool) []topology.Addr {
+	used := []topology.Addr{p.Writer}
+	if p.Writer == "" && !slices.ContainsFunc(p.Readers, isMember) {
+		used = p.Readers
 	}
-	return used
+	if p.WasManaged {
+		used = nil
+	}
+	return slices.DeleteFunc(topology.SortAddrs(slices.Concat(earlier, used)), isMember)
 }
 
 func (p *States) setForeign(cluster string, is bool) {

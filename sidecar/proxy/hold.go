@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -20,12 +21,14 @@ type holdRequest struct {
 	length time.Duration
 	// began is closed when ProxySQL holds the writes, and ended after the hold or instead of it.
 	began, ended chan struct{}
+	isCancelled  atomic.Bool
 }
 
 // holdRequests passes requests to the reconcilers. The zero value is ready for use.
 type holdRequests struct {
 	changed async.Signals
 	pending sync.Map // of *holdRequest, by cluster
+	drains  sync.Map // the same for the last attempt of a switchover
 }
 
 func (h *holdRequests) take(cluster string) *holdRequest {
@@ -51,7 +54,7 @@ func (p *Local) requestHold(cluster string, epoch uint64, length time.Duration) 
 	if p.Preparing.IsPreparing(cluster) { // otherwise sessions that insert would keep their connections again
 		p.Preparing.extend(cluster, PreparationTimeout)
 	}
-	r := &holdRequest{epoch, min(length, model.MaxHold), make(chan struct{}), make(chan struct{})}
+	r := &holdRequest{epoch: epoch, length: min(length, model.MaxHold), began: make(chan struct{}), ended: make(chan struct{})}
 	p.holds.pending.Store(cluster, r)
 	p.holds.changed.Notify(cluster)
 	return r
@@ -70,7 +73,7 @@ type hold struct {
 func (k *reconciler) holdTime(ctx context.Context, want topology.Route) time.Duration {
 	isOpen := want.Mode == topology.Open && !want.IsStandby
 	if h := k.hold.current; h != nil {
-		if !isOpen || h.epoch != want.Epoch {
+		if !isOpen || h.epoch != want.Epoch || h.isCancelled.Load() {
 			return 0
 		}
 		return max(0, time.Until(k.hold.until))

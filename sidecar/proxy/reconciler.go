@@ -166,15 +166,16 @@ type reconciler struct {
 	watchdogCutoffReleased bool               // cutoffs by the watchdog are released
 	// the cluster was observed, and no route has been saved to ProxySQL's disk since
 	isTakingOver    bool
-	isOwn           bool      // the hostgroups were seen to serve no other servers
-	lastCheckFailed bool      // the last check of ProxySQL failed
-	hung            bool      // ProxySQL did not answer in time, and has not answered since
-	saved           uint64    // epoch of the copy on ProxySQL's disk
-	savedAt         time.Time // zero before the first copy
-	since           time.Time // when route was applied
-	prepared        *bool     // whether ProxySQL is prepared for a switchover; nil: unknown
-	unsaved         string    // why the copy on disk could not be written; "": it could
-	reverted        []string  // the last change by another tool
+	isOwn           bool            // the hostgroups were seen to serve no other servers
+	others          []topology.Addr // those that they have served instead
+	lastCheckFailed bool            // the last check of ProxySQL failed
+	hung            bool            // ProxySQL did not answer in time, and has not answered since
+	saved           uint64          // epoch of the copy on ProxySQL's disk
+	savedAt         time.Time       // zero before the first copy
+	since           time.Time       // when route was applied
+	prepared        *bool           // whether ProxySQL is prepared for a switchover; nil: unknown
+	unsaved         string          // why the copy on disk could not be written; "": it could
+	reverted        []string        // the last change by another tool
 	revertedAt      time.Time
 	logged          string
 }

@@ -10,7 +10,7 @@ import (
 // Each fault strikes at each phase of the three attempts: in a hold, between two holds, and when the
 // pause replaces the last one. The world fails a run that loses a commit or leaves writes held.
 func TestTheAttemptsOfASwitchoverCanBeInterrupted(t *testing.T) {
-	const at, attemptsTake = 4 * time.Second, 1300 * time.Millisecond
+	const at, attemptsTake = 4 * time.Second, 1000 * time.Millisecond
 	bin := newSimulator(t)
 	for _, isSemiSync := range []bool{true, false} {
 		play := func(faults ...Fault) result {
@@ -30,7 +30,7 @@ func TestTheAttemptsOfASwitchoverCanBeInterrupted(t *testing.T) {
 			{Kind: Kill, Who: []string{"leader"}}, {Kind: FreezeNode, Who: []string{"n3"}},
 			{Kind: KillProxy, Who: []string{"n1"}}, {Kind: Crash, Who: []string{"a"}}, {Kind: Crash, Who: []string{"b"}},
 		} {
-			for after := 50 * time.Millisecond; after < attemptsTake; after += 160 * time.Millisecond {
+			for after := 50 * time.Millisecond; after < attemptsTake; after += 130 * time.Millisecond {
 				f.At, f.For = at+after, 4*time.Second
 				play(f)
 			}

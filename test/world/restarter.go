@@ -34,8 +34,8 @@ func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) model.Ser
 func (restarter) LongTransactions(context.Context, topology.Addr) ([]string, error) { return nil, nil }
 
 // OpenTransactions implements leader.Tester.
-func (restarter) OpenTransactions(context.Context, topology.Addr) ([]time.Duration, error) {
-	return nil, nil
+func (restarter) OpenTransactions(context.Context, topology.Addr) (open, idle int, err error) {
+	return 0, 0, nil
 }
 
 // SessionUsers implements leader.Tester.

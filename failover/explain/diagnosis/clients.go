@@ -109,9 +109,13 @@ func writesAtLimit(c *assess.Cluster) (w model.Writes, isAtLimit bool) {
 			c.PrimaryAddr, limit), read(limitsPage, c.PrimaryAddr).Saying("raise the limit, and find out who does not "+
 			"close statements")), true
 	}
-	p, isAtLimit := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.ClientLimit != "" && !p.Silent })
-	return unknown("New clients of that proxy", fmt.Sprintf("ProxySQL on %s %s.", p.Node, p.ClientLimit),
-		readAt(limitsPage, p.Node).Saying("raise the limit, or find out who keeps the connections")), isAtLimit
+	full := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.ClientLimit != "" && !p.Silent })
+	if len(full) == 0 {
+		return w, false
+	}
+	nodes := xslices.Map(full, func(p topology.Proxy) string { return p.Node })
+	return unknown("New clients of ProxySQL on "+phrase.List(nodes), fmt.Sprintf("ProxySQL on %s %s.", nodes[0],
+		full[0].ClientLimit), readAt(limitsPage, nodes[0]).Saying("raise the limit, or find out who keeps the connections")), true
 }
 
 // unknown is the answer if Remora cannot tell whether some clients can write.
@@ -161,6 +165,10 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 	case users != nil:
 		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
+	}
+	if why := c.DescribeMissingTLS(c.PrimaryAddr); why != nil {
+		return reason.Newf("%s %s", cause, phrase.Sentence(why.String())),
+			[]advice.Action{readAt(shunnedPage, p.Node).Saying("set use_ssl=1 in mysql_servers, and load it to runtime")}
 	}
 	if s := c.Primary; s.MaxConnections > 0 && 10*s.Connections >= 8*s.MaxConnections { // the number varies under such a load
 		return cause, []advice.Action{read(connectionsPage, s.Addr).Saying("find out what uses the connections: %s allows "+

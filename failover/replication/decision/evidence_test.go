@@ -115,6 +115,20 @@ func TestReadyNeedsAnAccountThatTheReplicasCanUse(t *testing.T) {
 	})
 }
 
+func TestReadyNeedsProxiesThatUseTheRequiredTLS(t *testing.T) {
+	for _, usesTLS := range []bool{true, false} {
+		b := tested("b", "c").Proxy("s1", func(p *topology.Proxy) {
+			p.Users = []string{"app"}
+			p.Rows = []topology.Row{{Name: scene.At("b"), Writer: true, UseSSL: usesTLS, MaxConnections: 100},
+				{Name: scene.At("c"), UseSSL: true}}
+		})
+		testOf(b, "b").TLSAccounts, testOf(b, "c").TLSAccounts = []string{"app"}, []string{"app"}
+		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != usesTLS {
+			t.Errorf("use_ssl=%t: %s", usesTLS, r.Message)
+		}
+	}
+}
+
 func TestNobodyIsToldToWaitForAStepThatKeepsFailing(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-90")).Kill("a").Begin()
 	fenced(b)

@@ -64,7 +64,7 @@ func (x *preflight) mayHaveLastCommit(s *assess.Server) bool {
 // tryAsDonor examines whether the future primary could fetch the last commit from a replica.
 func (x *preflight) tryAsDonor(s *assess.Server) {
 	if why := x.WhyRefusesReplicas(s.Addr); x.mayHaveLastCommit(s) && why != "" {
-		x.add(model.Refusal{Rule: "preflight", Subject: s.Addr, Remedy: "follow the advice of `remora doctor`",
+		x.add(model.Refusal{Rule: "preflight", Subject: s.Addr, Remedy: "correct the replication account on that server",
 			Message: fmt.Sprintf("%s may be the only replica with the last commit, and it refuses the replication "+
 				"account: %s", s.Addr, why)})
 	}

@@ -1,6 +1,7 @@
 package promotion
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 )
 
 func refusesUsers(s *selection, x *Candidate) *reason.Reason {
-	return s.DescribeRefusedUsers(x.Addr)
+	return cmp.Or(s.DescribeRefusedUsers(x.Addr), s.DescribeMissingTLS(x.Addr))
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.

@@ -34,7 +34,6 @@ type attempts struct {
 	areNeeded bool
 	count     int
 	until     time.Time // no attempt begins later
-	opensAt   time.Time // the end of the last hold
 }
 
 // TryPause finds the moment at which a switchover pauses writes. If the step of the result only
@@ -49,7 +48,7 @@ func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepRes
 	if !a.areNeeded {
 		p.AwaitEndOfLongTransactions(ctx, in)
 	} else if a.count > 0 { // the same rhythm could meet each request at the same point
-		async.Sleep(ctx, time.Until(a.opensAt)+shortestOpening+random.N(model.HoldOpening))
+		async.Sleep(ctx, shortestOpening+random.N(model.HoldOpening))
 	}
 	isWorthwhile := a.areNeeded && p.awaitChance(ctx, in.From)
 	res := model.StepResult{Step: model.Step{Kind: model.HoldWrites, Target: in.From}, Started: time.Now(),
@@ -58,13 +57,13 @@ func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepRes
 		return res
 	}
 	a.count++
-	length := model.AttemptLength(a.count)
-	why := p.drain(ctx, in.From, length)
-	res.Took, a.opensAt = topology.Duration(time.Since(res.Started)), res.Started.Add(length)
-	if why != "" {
-		res.Took, res.Step.OnlyWaits = topology.Duration(length), true
-		res.Step.Reason = fmt.Sprintf("attempt %d: %s, so writes continue", a.count, why)
+	if why := p.drain(ctx, in.From, model.AttemptLength(a.count)); why != "" {
+		bounded, cancel := context.WithTimeout(ctx, model.PauseHandover)
+		defer cancel()
+		p.askToDrain(bounded, peer.DrainRequest{HasFailed: true})
+		res.Step.OnlyWaits, res.Step.Reason = true, fmt.Sprintf("attempt %d: %s, so writes continue", a.count, why)
 	}
+	res.Took = topology.Duration(time.Since(res.Started))
 	return res
 }
 
@@ -89,13 +88,12 @@ func (p *Preparer) needsAttempts(ctx context.Context, primary topology.Addr) boo
 	}
 	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
-	var rests []time.Duration
+	var idle int
 	var asking sync.WaitGroup
-	asking.Go(func() { rests = p.openTransactions(ctx, primary) })
-	replies := p.askToDrain(ctx, peer.Hold{})
+	asking.Go(func() { _, idle = p.openTransactions(ctx, primary) })
+	replies := p.askToDrain(ctx, peer.DrainRequest{})
 	asking.Wait()
-	return slices.ContainsFunc(replies, func(r peer.DrainReply) bool { return r.NeedsAttempts }) ||
-		slices.ContainsFunc(rests, func(d time.Duration) bool { return d >= model.RestInTransaction })
+	return idle > 0 || slices.ContainsFunc(replies, func(r peer.DrainReply) bool { return r.NeedsAttempts })
 }
 
 // awaitChance waits while a long transaction would fail any attempt, at most for the grace period.
@@ -117,14 +115,16 @@ func (p *Preparer) awaitChance(ctx context.Context, primary topology.Addr) bool 
 
 // drain lets all proxies hold writes. It returns what has not finished in time; empty: nothing.
 func (p *Preparer) drain(ctx context.Context, primary topology.Addr, length time.Duration) (why string) {
-	until := time.Now().Add(length - model.PauseHandover)
+	until := time.Now().Add(length)
 	hold := peer.Hold{ID: rand.Text(), Epoch: p.Raft.State().Clusters[p.Cluster].Desired().Epoch,
 		For: topology.Duration(length)}
-	p.Background.Go(func() { p.HoldAgents(ctx, p.Cluster, hold) })
-	bounded, cancel := context.WithTimeout(ctx, length)
+	ofAgents := hold // nobody ends it early
+	ofAgents.For += topology.Duration(model.HoldOpening / 2)
+	p.Background.Go(func() { p.HoldAgents(ctx, p.Cluster, ofAgents) })
+	bounded, cancel := context.WithTimeout(ctx, length+model.PauseHandover/4)
 	defer cancel()
 	unfinished := 0
-	for _, r := range p.askToDrain(bounded, hold) {
+	for _, r := range p.askToDrain(bounded, peer.DrainRequest{Hold: hold}) {
 		if r.WasSkipped {
 			return "a proxy could not hold writes"
 		}
@@ -132,35 +132,34 @@ func (p *Preparer) drain(ctx context.Context, primary topology.Addr, length time
 	}
 	// Only the primary shows the transactions that come through agents.
 	for unfinished == 0 {
-		open := p.openTransactions(bounded, primary)
-		if len(open) == 0 {
+		open, _ := p.openTransactions(bounded, primary)
+		if open == 0 {
 			return ""
 		}
 		if !time.Now().Before(until) || !async.Sleep(bounded, transactionsPoll) {
-			unfinished = len(open)
+			unfinished = open
 		}
 	}
 	return phrase.Plural(unfinished, "session was", "sessions were") + " still in a transaction or had an advisory lock"
 }
 
 // openTransactions returns none if the primary does not answer. The plan deals with that.
-func (p *Preparer) openTransactions(ctx context.Context, primary topology.Addr) (rests []time.Duration) {
+func (p *Preparer) openTransactions(ctx context.Context, primary topology.Addr) (open, idle int) {
 	if p.Tester != nil {
-		rests, _ = p.Tester.OpenTransactions(ctx, primary)
+		open, idle, _ = p.Tester.OpenTransactions(ctx, primary)
 	}
-	return rests
+	return open, idle
 }
 
 // askToDrain returns the answers of the voters that have a proxy. One without an answer delays
 // nothing here, because the stored pause waits for it.
-func (p *Preparer) askToDrain(ctx context.Context, hold peer.Hold) []peer.DrainReply {
+func (p *Preparer) askToDrain(ctx context.Context, r peer.DrainRequest) []peer.DrainReply {
+	r.Cluster = p.Cluster
 	nodes := p.nodesWithProxy()
 	replies := make([]peer.DrainReply, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() {
-			replies[i], _ = p.NodeClient(n.Name).DrainProxy(ctx, peer.DrainRequest{Cluster: p.Cluster, Hold: hold})
-		})
+		asking.Go(func() { replies[i], _ = p.NodeClient(n.Name).DrainProxy(ctx, r) })
 	}
 	asking.Wait()
 	return replies

@@ -45,8 +45,8 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// OpenTransactions returns for how long each session with a transaction has been idle.
-	OpenTransactions(ctx context.Context, addr topology.Addr) ([]time.Duration, error)
+	// OpenTransactions counts the sessions with a transaction, and those of them that are idle.
+	OpenTransactions(ctx context.Context, addr topology.Addr) (open, idle int, err error)
 	// RemembersInsertIDs reports whether triggers or routines use the ID that an earlier statement of
 	// the session created.
 	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
