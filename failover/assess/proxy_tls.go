@@ -16,7 +16,7 @@ func (c *Cluster) DescribeMissingTLS(a topology.Addr) *reason.Reason {
 	if t == nil || len(t.TLSAccounts) == 0 || c.Observed { // another tool may add the row
 		return nil
 	}
-	usesTLS := func(r topology.Row) bool { return r.Writer && r.UseSSL && c.Resolve(r.Name) == a }
+	usesTLS := func(r topology.Row) bool { return r.Writer && r.UseSSL != 0 && c.Resolve(r.Name) == a }
 	for _, p := range c.Snapshot.Proxies {
 		user, needsTLS := xslices.Find(p.Users, func(user string) bool { return slices.Contains(t.TLSAccounts, user) })
 		if needsTLS && !p.Agent && !slices.ContainsFunc(p.Rows, usesTLS) { // agents report no rows

@@ -116,15 +116,15 @@ func TestReadyNeedsAnAccountThatTheReplicasCanUse(t *testing.T) {
 }
 
 func TestReadyNeedsProxiesThatUseTheRequiredTLS(t *testing.T) {
-	for _, usesTLS := range []bool{true, false} {
+	for useSSL := range 2 {
 		b := tested("b", "c").Proxy("s1", func(p *topology.Proxy) {
 			p.Users = []string{"app"}
-			p.Rows = []topology.Row{{Name: scene.At("b"), Writer: true, UseSSL: usesTLS, MaxConnections: 100},
-				{Name: scene.At("c"), UseSSL: true}}
+			p.Rows = []topology.Row{{Name: scene.At("b"), Writer: true, UseSSL: useSSL, MaxConnections: 100},
+				{Name: scene.At("c"), UseSSL: 1}}
 		})
 		testOf(b, "b").TLSAccounts, testOf(b, "c").TLSAccounts = []string{"app"}, []string{"app"}
-		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != usesTLS {
-			t.Errorf("use_ssl=%t: %s", usesTLS, r.Message)
+		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != (useSSL == 1) {
+			t.Errorf("use_ssl=%d: %s", useSSL, r.Message)
 		}
 	}
 }
