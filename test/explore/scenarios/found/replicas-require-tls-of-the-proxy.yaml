@@ -5,5 +5,5 @@ steps:
   - sql db1,db2 SET GLOBAL require_secure_transport=ON
   - expect-readiness not_ready
   - expect-status use_ssl=0
-  - sql db1,db2 SET GLOBAL require_secure_transport=OFF
+  - restart db1,db2
   - expect-readiness ready
