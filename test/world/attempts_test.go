@@ -15,7 +15,7 @@ func TestTheAttemptsOfASwitchoverCanBeInterrupted(t *testing.T) {
 	for _, isSemiSync := range []bool{true, false} {
 		play := func(faults ...Fault) result {
 			r := bin.play(t.Context(), Schedule{Seed: 1, Servers: 3, SemiSync: isSemiSync, TakesLocks: true,
-				Faults: append([]Fault{{At: at, Kind: Switchover, Who: []string{"b"}}}, faults...)})
+				Faults: append([]Fault{{At: at, For: 2 * time.Second, Kind: Switchover, Who: []string{"b"}}}, faults...)})
 			if len(r.Failures) > 0 {
 				t.Errorf("semi-sync %t, %v: %v\n%s", isSemiSync, faults, r.Failures, strings.Join(r.Trace, "\n"))
 			}
