@@ -189,8 +189,12 @@ func (s *Servers) WriteHeartbeat(ctx context.Context, addr topology.Addr, cluste
 func (a *actor) writeHeartbeat(ctx context.Context, cluster string, epoch, last uint64) (model.HeartbeatRows,
 	error) {
 	// As a statement, the condition would be evaluated on the replicas. A revert needs the whole row.
-	if err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', binlog_row_image='FULL', sql_log_bin=1, "+
-		noRowLockWait); err != nil {
+	const settings, unknownVariable = "binlog_row_image='FULL', sql_log_bin=1, " + noRowLockWait, 1193
+	err := a.doHeartbeat(ctx, "SET SESSION binlog_format='ROW', "+settings)
+	if client.ErrorNumber(err) == unknownVariable { // MySQL will remove it, and log only rows
+		err = a.doHeartbeat(ctx, "SET SESSION "+settings)
+	}
+	if err != nil {
 		return model.HeartbeatRows{}, err
 	}
 	rows, err := a.readHeartbeats(ctx, cluster, cmp.Or(last, highestStart))

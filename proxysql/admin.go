@@ -64,7 +64,9 @@ type Admin struct {
 	setUpFailedAt time.Time
 	// lastOldSession is the highest ID of a session that began while ProxySQL still repeated
 	// statements; 0 if no such session is left.
-	lastOldSession uint32
+	lastOldSession    uint32
+	hasForwarded      bool // a user or a rule has had fast forward, so such sessions may still exist
+	forwardingChecked time.Time
 
 	warned       map[string]string      // the last logged warning of each cluster
 	lastReadings map[string]lastReading // by cluster
@@ -112,7 +114,7 @@ func (a *Admin) begin(ctx context.Context) (end func(), err error) {
 
 // connect connects unless there is a working connection, and reads the version of the server.
 func (a *Admin) connect(ctx context.Context) error {
-	if a.conn != nil && !a.conn.Broken() {
+	if a.conn != nil && !a.conn.Broken() && !a.conn.HasMoved() {
 		return nil
 	}
 	a.drop()

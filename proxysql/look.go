@@ -123,6 +123,9 @@ func (a *Admin) check(ctx context.Context, mayChange bool) error {
 	if err := a.readExperience(ctx); err != nil || !mayChange {
 		return err
 	}
+	if err := a.noteForwarding(ctx); err != nil {
+		a.log.Warn("fast forward not checked", "error", err)
+	}
 	if a.cfg.QueryRule && time.Since(a.ruleChecked) > checkRule {
 		a.ruleChecked = time.Now()
 		if err := a.addRules(ctx); err != nil {

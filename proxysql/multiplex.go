@@ -159,7 +159,7 @@ type AttachedSession struct {
 
 // AttachedSessions lists the sessions that have a connection to a writer only for a time: during a
 // statement or a transaction, or after an INSERT. It leaves out those that always keep their
-// connection, such as all without multiplexing, and those of users with fast_forward.
+// connection, such as all without multiplexing, and those in fast forward.
 func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]AttachedSession, error) {
 	end, err := a.begin(ctx)
 	if err != nil {
@@ -173,7 +173,8 @@ func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]Attached
 	rows, err := a.listSessions(ctx, 4, statement{"read sessions with a connection",
 		fmt.Sprintf("SELECT SessionID, COALESCE(l_srv_port, 0), command = 'Sleep', time_ms FROM stats_mysql_processlist "+
 			"WHERE srv_host <> '' AND hostgroup = %d AND (status_flags & %d) = 0 "+
-			"AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) AND NOT EXISTS "+
+			"AND command <> 'Fast forward' AND user NOT IN (SELECT username FROM mysql_users WHERE fast_forward = 1) "+
+			"AND NOT EXISTS "+
 			"(SELECT 1 FROM global_variables WHERE variable_name = 'mysql-multiplexing' AND variable_value IN ('false', '0')) "+
 			"ORDER BY 3 DESC, 4 DESC LIMIT %d", hg.Writer, mask, mostAttached)})
 	return xslices.Map(rows, func(row []string) AttachedSession {

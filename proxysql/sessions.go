@@ -26,7 +26,8 @@ const endFor = 100 * time.Millisecond
 // ProxySQL checks the status of the server before it sends a statement or accepts an answer
 // (MySQL_Connection::async_query), and closes such sessions within seconds. So EndSessions usually
 // has nothing to do, and does not read the process list. There are two exceptions:
-//   - A session with fast_forward passes packets without that check.
+//   - A session in fast forward passes packets without that check. Its user or a query rule has
+//     put it there, and it stays there when that setting is removed.
 //   - A session that is older than mysql-query_retries_on_failure = 0 can still repeat a prepared
 //     statement, because only a text statement reads that variable. It then waits for a server.
 func (a *Admin) EndSessions(ctx context.Context, hg Hostgroups, addr topology.Addr) (n int, err error) {
@@ -134,10 +135,28 @@ func (a *Admin) mayHaveSessionsToEnd(ctx context.Context, writers string) (bool,
 	if a.lastOldSession > 0 && !a.isListingWithin(listingPause) {
 		return true, nil
 	}
-	forwards, err := a.query(ctx, 1, statement{"read the connection pool", "SELECT 1 FROM stats_mysql_connection_pool " +
-		"WHERE ConnUsed > 0 AND status = 'OFFLINE_HARD' AND hostgroup IN (" + writers + ") AND " +
-		"EXISTS (SELECT 1 FROM runtime_mysql_users WHERE fast_forward = 1) LIMIT 1"})
+	query := "SELECT 1 FROM stats_mysql_connection_pool WHERE ConnUsed > 0 AND status = 'OFFLINE_HARD' AND " +
+		"hostgroup IN (" + writers + ")"
+	if !a.hasForwarded {
+		query += " AND " + forwardsSessions
+	}
+	forwards, err := a.query(ctx, 1, statement{"read the connection pool", query + " LIMIT 1"})
 	return len(forwards) > 0, err
+}
+
+// forwardsSessions is the condition that new sessions can get into fast forward.
+const forwardsSessions = "(EXISTS (SELECT 1 FROM runtime_mysql_users WHERE fast_forward = 1) OR " +
+	"EXISTS (SELECT 1 FROM runtime_mysql_query_rules WHERE attributes LIKE '%switch_to_fast_forward%'))"
+
+// noteForwarding sets hasForwarded.
+func (a *Admin) noteForwarding(ctx context.Context) error {
+	if a.hasForwarded || time.Since(a.forwardingChecked) < checkClustering {
+		return nil
+	}
+	a.forwardingChecked = time.Now()
+	rows, err := a.query(ctx, 1, statement{"look for fast forward", "SELECT 1 WHERE " + forwardsSessions})
+	a.hasForwarded = len(rows) > 0
+	return err
 }
 
 // countOfOldSessions takes the place of the hostgroup in the row that has this number.

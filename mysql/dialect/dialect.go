@@ -172,7 +172,7 @@ func Of(version string) (Dialect, error) {
 	case !ok:
 		return nil, fmt.Errorf("%w: it reports version %q", sqltext.ErrMalformed, version)
 	case strings.Contains(version, "MariaDB"):
-		return mariadb{}, nil
+		return mariadb{hasNewNames: n >= 110101}, nil
 	case n < 80000:
 		return nil, fmt.Errorf("%w %s, but MySQL 8.0 is the oldest supported version", errTooOld, version)
 	case n >= 80200:

@@ -20,7 +20,7 @@ func TestTheVersionChoosesTheDialect(t *testing.T) {
 	for version, want := range map[string]Dialect{
 		"5.5.5-10.5.23-MariaDB-1:10.5.23+maria~ubu2004-log": mariadb{},
 		"10.11.19-MariaDB-0+deb12u1-log":                    mariadb{},
-		"11.8.2-MariaDB":                                    mariadb{},
+		"11.8.2-MariaDB":                                    mariadb{hasNewNames: true},
 		"8.0.21":                                            mysql80,
 		"8.0.36-28":                                         mysql80,
 		"8.4.3":                                             mysql84,

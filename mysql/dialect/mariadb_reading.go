@@ -11,27 +11,39 @@ import (
 )
 
 // mariadb is MariaDB from 10.5 on, which has semi-sync built in and privileges that replace SUPER.
-type mariadb struct{}
-
-func (mariadb) Parts() []Part { return mariadbParts }
-
-var mariadbParts = []Part{
-	{Name: partVariables, Essential: true, Privilege: "a login", SQL: "SELECT VERSION() AS version" +
-		selectGlobals("server_id", "read_only", "tx_read_only", "log_bin", "log_slave_updates", "binlog_format",
-			"gtid_strict_mode", "sync_binlog", "innodb_flush_log_at_trx_commit",
-			// In this order, the binary log is never behind the position only because time has passed.
-			"gtid_slave_pos", "gtid_binlog_state", "report_host", "report_port", "max_connections", "slave_parallel_threads",
-			"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
-			"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") +
-		selectRun("information_schema")},
-	{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
-	{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
-		"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
-		"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
-	{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
+type mariadb struct {
+	// hasNewNames is true from 11.1.1 on. The old names of the variables are deprecated there.
+	hasNewNames bool
 }
 
-// selectGlobals returns the columns for variables that every version has.
+func (d mariadb) Parts() []Part {
+	if d.hasNewNames {
+		return newMariaDBParts
+	}
+	return oldMariaDBParts
+}
+
+var oldMariaDBParts, newMariaDBParts = mariadbParts("tx_read_only"), mariadbParts("transaction_read_only")
+
+func mariadbParts(txReadOnly string) []Part {
+	return []Part{
+		{Name: partVariables, Essential: true, Privilege: "a login", SQL: "SELECT VERSION() AS version" +
+			selectGlobals("server_id", "read_only", txReadOnly, "log_bin", "log_slave_updates", "binlog_format",
+				"gtid_strict_mode", "sync_binlog", "innodb_flush_log_at_trx_commit",
+				// In this order, the binary log is never behind the position only because time has passed.
+				"gtid_slave_pos", "gtid_binlog_state", "report_host", "report_port", "max_connections", "slave_parallel_threads",
+				"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_point",
+				"rpl_semi_sync_master_wait_no_slave", "rpl_semi_sync_slave_enabled", "port") +
+			selectRun("information_schema")},
+		{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
+		{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
+			"'Uptime','Threads_connected','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
+			"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
+		{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
+	}
+}
+
+// selectGlobals returns the columns for variables that the server must have.
 func selectGlobals(names ...string) string {
 	var b strings.Builder
 	for _, name := range names {
@@ -46,7 +58,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		Flavor: string(gtid.MariaDB), Version: vars["version"], ServerID: uint32(vars.Integer("server_id")),
 		ReportedAs: vars.Addr("report_host", "report_port"),
 		// Since 12.1 it has several values; only OFF allows writes.
-		ReadOnly: !isOff(vars["read_only"]), TxReadOnly: vars.On("tx_read_only"),
+		ReadOnly: !isOff(vars["read_only"]), TxReadOnly: vars.On("transaction_read_only", "tx_read_only"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_slave_updates"), BinlogFormat: vars["binlog_format"],
 		GTIDMode: "ON", GTIDStrict: vars.On("gtid_strict_mode"),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -86,7 +87,8 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		ReadOnly: vars.On("read_only"), SuperReadOnly: isSuperReadOnly(vars),
 		TxReadOnly: vars.On("transaction_read_only"), OfflineMode: vars.On("offline_mode"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_replica_updates", "log_slave_updates"),
-		BinlogFormat: vars["binlog_format"], GTIDMode: vars["gtid_mode"], GTIDStrict: true,
+		// MySQL has announced that it will remove the variable, and log only rows.
+		BinlogFormat: cmp.Or(vars["binlog_format"], "ROW"), GTIDMode: vars["gtid_mode"], GTIDStrict: true,
 		Executed: executed, Purged: purged, LogEmpty: purged.Contains(executed), Replicas: attached(results[partReplicas]),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),
 		SemiSync: topology.SemiSync{
@@ -113,7 +115,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 		st.Group = topology.Galera
 	}
 	st.PersistedWritable = persistedOpen(results[partPersisted].Pairs())
-	r := &Reading{State: st, semiSync: mysqlSemiSync(vars)}
+	r := &Reading{State: st, semiSync: mysqlSemiSync(vars), logsOnlyRows: vars["binlog_format"] == ""}
 	st.SemiSync.NoSource, st.SemiSync.NoReplica = r.semiSync.source == "", r.semiSync.replica == ""
 	for _, line := range results[partReplication] {
 		c, err := mysqlChannel(line, m.columns, results[partHeartbeats])

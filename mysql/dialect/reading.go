@@ -23,6 +23,8 @@ type Reading struct {
 	SlavePos    gtid.Set // gtid_slave_pos (MariaDB)
 	binlogState gtid.Set // gtid_binlog_state (MariaDB)
 	Workers     int      // parallel workers, 0 for none (MariaDB)
+	// logsOnlyRows is true if the server has no variable binlog_format (MySQL).
+	logsOnlyRows bool
 }
 
 // semiSyncWords are parts of the names of the semi-sync variables: "master" or "source", "slave" or

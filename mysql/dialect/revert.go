@@ -46,7 +46,11 @@ type Revert struct {
 // newRevert turns semi-sync off, because the server has no replica that could acknowledge the
 // commit.
 func newRevert(r *Reading) Revert {
-	s := Revert{Prepare: []sqltext.Statement{sqltext.Plain("SET SESSION binlog_format='ROW', binlog_row_image='FULL'")}}
+	logRows := sqltext.Plain("SET SESSION binlog_format='ROW', binlog_row_image='FULL'")
+	if r.logsOnlyRows {
+		logRows = sqltext.Plain("SET SESSION binlog_row_image='FULL'")
+	}
+	s := Revert{Prepare: []sqltext.Statement{logRows}}
 	if r.State.SemiSync.SourceEnabled {
 		s.Prepare = append(s.Prepare, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=0"))
 		s.Restore = append(s.Restore, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=1"))
