@@ -14,6 +14,7 @@ contents:
   - {src: packaging/systemd/*.service, dst: /usr/lib/systemd/system/}
   - {src: packaging/systemd/*.conf, dst: /usr/share/remora/systemd/}
   - {src: packaging/tools/*, dst: /usr/share/remora/tools/, file_info: {mode: 0755}}
+  - {src: templates/*.ctmpl, dst: /usr/share/remora/templates/}
   - {src: config.yaml, dst: /usr/share/remora/config.yaml}
   - {src: config.schema.json, dst: /usr/share/remora/config.schema.json}
   - {src: LICENSE, dst: /usr/share/doc/remora/copyright}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/CycloneDX/cyclonedx-go"
 	"github.com/goreleaser/nfpm/v2"
@@ -38,11 +39,11 @@ func (r *release) writePackage(format, arch, program string) error {
 		c.FileInfo.MTime = r.time
 		if c.Destination != "/usr/bin/remora" && c.Destination != "/etc/remora/" {
 			c.FileInfo.Mode = 0o644
-			if isDir {
+			if isDir || strings.HasPrefix(c.Destination, "/usr/share/remora/tools/") {
 				c.FileInfo.Mode = 0o755
 			}
 		}
-		if c.Type != files.TypeImplicitDir {
+		if c.Type != files.TypeImplicitDir && !strings.HasSuffix(c.Destination, "_test.go") {
 			contents = append(contents, c)
 		}
 	}

@@ -69,6 +69,7 @@ func TestARelease(t *testing.T) {
 			"/doc/remora/config.yaml", "/usr/share/remora/tools/clone-mariadb", "/doc/remora/examples/kubernetes/values.yaml"}
 		sh(t, "dpkg-deb --contents "+dir+"/*.deb", append(files, "drwxr-x--- root/remora")...)
 		sh(t, "rpm --query --list --verbose --scripts --package "+dir+"/*.rpm", append(files, "useradd")...)
+		testNamedFiles(t, dir)
 		sh(t, "cat "+dir+"/*.cdx.json", "pkg:golang/github.com/hashicorp/raft@v")
 	})
 	t.Run("has an image that runs read-only and without root", func(t *testing.T) { testImage(t, dir) })
@@ -78,6 +79,16 @@ func TestARelease(t *testing.T) {
 	next := build(t, "v1.0.1")
 	t.Run("is installed from signed repositories", func(t *testing.T) { testRepositories(t, dir, next) })
 	t.Run("runs under systemd", func(t *testing.T) { sh(t, "packaging/release/test-deb "+dir+"/*.deb "+next+"/*.deb") })
+}
+
+// testNamedFiles checks that the deb has each of Remora's files that an example or a page names.
+func testNamedFiles(t *testing.T, release string) {
+	root := t.TempDir()
+	sh(t, "dpkg-deb --extract "+release+"/*.deb "+root+"; cd "+root+`; doc=usr/share/doc/remora
+		for file in $(grep -rhoE '/usr/[a-z/]*bin/remora ' $doc/examples/haproxy) \
+			$(grep -rhoE '/usr/share/(doc/)?remora[A-Za-z0-9_./-]*[a-z]' $doc/examples $doc/docs); do ls -d ".$file"; done
+		for tool in usr/share/remora/tools/*; do test -x "$tool"; done
+		test -z "$(find . -name '*.go')"`, "templates/haproxy.cfg.ctmpl")
 }
 
 // testRepositories signs two releases with a temporary key, and installs the older one.
