@@ -107,7 +107,8 @@ func (a *app) secure(f *fleet, cfg clientConfig) error {
 		f.scheme = "https://"
 	}
 	if a.transport == nil {
-		f.transport = members.Transport((&net.Dialer{}).DialContext)
+		// With a timeout, the first address of a name leaves time for the others.
+		f.transport = members.Transport((&net.Dialer{Timeout: f.timeout}).DialContext)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,13 +64,17 @@ The --check and --reload commands run in /bin/sh, with the file's path in $REMOR
 		"set an environment variable for the template (`NAME=VALUE`); can be repeated")
 	fl.StringVar(&f.cfg.Socket, "haproxy-socket", "", "use HAProxy's master or stats socket at `PATH` to switch "+
 		"traffic to a new primary without waiting for a reload")
-	fl.StringVar(&f.cfg.Consul.Address, "consul", "",
-		"connect to Consul at `HOST:PORT` (default: $CONSUL_HTTP_ADDR if set, otherwise 127.0.0.1:8500)")
+	fl.StringSliceVar(&f.cfg.Consul.Addresses, "consul", nil, "connect to the Consul agent at `HOST:PORT`; with several, "+
+		"use the next when one fails (default: $CONSUL_HTTP_ADDR if set, otherwise 127.0.0.1:8500)")
+	fl.StringVar(&f.cfg.Consul.Datacenter, "consul-datacenter", "", "read from the data center `NAME` (default: that of the agent)")
+	fl.StringVar(&f.cfg.Consul.Namespace, "consul-namespace", "", "read from the namespace `NAME` (default: $CONSUL_NAMESPACE)")
+	fl.StringVar(&f.cfg.Consul.Partition, "consul-partition", "", "read from the partition `NAME` (default: $CONSUL_PARTITION)")
 	fl.StringVar(&f.cfg.Consul.TokenFile, "consul-token-file", "", "read the Consul token from `FILE`")
-	fl.BoolVar(&f.cfg.Consul.TLS.Enabled, "consul-tls", false, "use TLS for Consul")
+	fl.BoolVar(&f.cfg.Consul.IsSecure, "consul-tls", false, "use TLS for Consul")
 	fl.StringVar(&f.cfg.Consul.TLS.CAFile, "consul-ca", "", "read the CA certificates for Consul from `FILE`")
 	fl.StringVar(&f.cfg.Consul.TLS.CertFile, "consul-cert", "", "read the client certificate from `FILE`")
 	fl.StringVar(&f.cfg.Consul.TLS.KeyFile, "consul-key", "", "read the client certificate's private key from `FILE`")
+	fl.StringVar(&f.cfg.Consul.TLS.ServerName, "consul-server-name", "", "expect `NAME` in the certificates of the agents")
 	fl.BoolVar(&f.once, "once", false, "render the file once and exit")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "print the generated file to stdout without replacing the old one; "+
 		"--check still runs")
@@ -91,17 +96,24 @@ func (a *app) render(c *cobra.Command, f *renderFlags) error {
 	if f.reload != "" {
 		f.cfg.Reload = hooks.Shell(f.reload)
 	}
-	t := &f.cfg.Consul.TLS
-	t.Enabled = t.Enabled || t.CAFile != "" || t.CertFile != ""
-	f.cfg.Consul.Address = cmp.Or(f.cfg.Consul.Address, os.Getenv("CONSUL_HTTP_ADDR"))
-	if f.cfg.Consul.TokenFile == "" {
-		f.cfg.Consul.Token = os.Getenv("CONSUL_HTTP_TOKEN")
-	}
+	addEnvironment(&f.cfg.Consul)
 	if f.once || f.dryRun {
 		return a.renderOnce(c, f)
 	}
 	f.cfg.Log = slog.New(slog.NewTextHandler(a.err, nil))
 	return templates.Render(c.Context(), f.cfg, false, false, nil)
+}
+
+// addEnvironment takes what the options omit from the variables of Consul's own tools.
+func addEnvironment(c *templates.Consul) {
+	if len(c.Addresses) == 0 {
+		c.Addresses = strings.Fields(strings.ReplaceAll(os.Getenv("CONSUL_HTTP_ADDR"), ",", " "))
+	}
+	c.Namespace = cmp.Or(c.Namespace, os.Getenv("CONSUL_NAMESPACE"))
+	c.Partition = cmp.Or(c.Partition, os.Getenv("CONSUL_PARTITION"))
+	if c.TokenFile == "" {
+		c.Token = os.Getenv("CONSUL_HTTP_TOKEN")
+	}
 }
 
 func (a *app) renderOnce(c *cobra.Command, f *renderFlags) error {

@@ -2,17 +2,17 @@ package kv
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/dial"
 )
 
 const (
 	resolveTime = 50 * time.Millisecond // a slow DNS must not delay a failover
-	resolveAge  = time.Minute           // older answers are refreshed
+	resolveAge  = 5 * time.Second       // older answers are refreshed
 )
 
 // resolver caches the addresses of hosts, so that a failover does not wait for DNS. The new primary
@@ -31,7 +31,14 @@ type resolved struct {
 
 func newResolver() *resolver {
 	return &resolver{cache: map[string]resolved{}, lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
-		return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		texts, err := dial.Lookup(ctx, host) // a slow lookup continues for the next call
+		var addrs []netip.Addr
+		for _, text := range texts {
+			if a, err := netip.ParseAddr(text); err == nil {
+				addrs = append(addrs, a)
+			}
+		}
+		return addrs, err
 	}}
 }
 

@@ -24,6 +24,15 @@ var (
 	ErrConflict = errors.New("another client keeps changing the same keys")
 )
 
+// ErrIncomplete means that the store has the keys, but refuses something else that belongs to them.
+var ErrIncomplete = errors.New("the keys are up to date, but the service in the catalog may not be")
+
+// IsFinal reports whether an error comes from the store itself, so that another of its agents would
+// not help.
+func IsFinal(err error) bool {
+	return errors.Is(err, ErrStale) || errors.Is(err, ErrConflict) || errors.Is(err, ErrIncomplete)
+}
+
 // attempts limits how often a transaction is repeated because somebody else wrote between reading
 // and writing.
 const attempts = 10
@@ -94,9 +103,9 @@ func (w *Writer) Publish(ctx context.Context, d topology.Document) (res Result, 
 		}
 		want := Want(k, d, addrs, have)
 		res.Changed, err = w.store.Write(ctx, k, d.Epoch, want, have)
-		if err == nil {
+		if err == nil || errors.Is(err, ErrIncomplete) {
 			w.remember(d, want)
-			return res, nil
+			return res, err
 		}
 		res.Changed = false
 		if !errors.Is(err, ErrConflict) {

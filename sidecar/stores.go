@@ -39,7 +39,7 @@ func openStores(cfg *config.Config, ports *Ports, log *slog.Logger) error {
 
 // openStore creates the publishers of one Consul cluster.
 func openStore(s *config.Consul) (publish.Store, error) {
-	store := publish.Store{Name: s.Name, Services: s.Services}
+	store := publish.Store{Name: s.Name}
 	token, err := s.Token.Read()
 	if err != nil {
 		return store, fmt.Errorf("consul %s: token: %w", s.Name, err)

@@ -2,6 +2,7 @@ package templates
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/internal/consulhttp"
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/textfile"
 )
 
@@ -59,30 +62,23 @@ type Config struct {
 	// Consul it retries at once.
 	Retry time.Duration
 
+	// Lookup returns the addresses of a server's name; nil: the system's resolver.
+	Lookup func(ctx context.Context, host string) ([]string, error)
+
 	Consul Consul
 	Log    *slog.Logger // nil: no log
 }
 
-// Consul is the server with the KV store. No address or credential is taken from the environment.
+// Consul is the Consul with the KV store. No address or credential is taken from the environment.
 type Consul struct {
-	// Address is host:port, http://…, https://… or unix:///path; empty:
-	// DefaultAddress.
-	Address string
+	// Addresses are its agents: host:port, http://…, https://… or unix:///path; empty: DefaultAddress.
+	// The Runner uses the next one when one fails.
+	Addresses []string
 	// Token is the ACL token, which is never logged. Empty: the content of TokenFile, or anonymous
 	// access without one.
 	Token     string
 	TokenFile string
-	TLS       TLS
-}
-
-// TLS are the options of the connection to Consul.
-type TLS struct {
-	Enabled    bool
-	CAFile     string // PEM; empty: the system's authorities
-	CertFile   string // PEM, the client's certificate
-	KeyFile    string // PEM, its key
-	ServerName string // expected in Consul's certificate; empty: the address's host
-	Insecure   bool   // accept any certificate
+	consulhttp.Options
 }
 
 const maxTokenSize textfile.Limit = 1
@@ -129,6 +125,13 @@ func (c Config) withDefaults() Config {
 	c.SocketTimeout = cmp.Or(c.SocketTimeout, DefaultSocketTimeout)
 	c.Retry = cmp.Or(c.Retry, DefaultRetry)
 	c.Prefix = cmp.Or(c.Prefix, DefaultPrefix)
+	c.Consul.Options = c.Consul.WithDefaults()
+	if len(c.Consul.Addresses) == 0 {
+		c.Consul.Addresses = []string{DefaultAddress}
+	}
+	if c.Lookup == nil {
+		c.Lookup = dial.Lookup
+	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

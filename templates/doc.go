@@ -7,8 +7,8 @@
 //     command.
 //   - Commands have limits for their time and output. When the time limit expires, the whole
 //     process group is killed. A failed or interrupted reload is repeated, also after a restart.
-//   - If Consul is not available, hangs or has lost its data, the file stays unchanged, and Status
-//     reports it.
+//   - If an agent of Consul fails or hangs, the Runner asks the next one. If all do, or Consul has
+//     lost its data, the file stays unchanged, and Status reports it.
 //   - Switch tells the Runner which route is committed. It does not use a file from Consul with an
 //     older route, or with an epoch that Switch has not confirmed. Until the first Switch, a file
 //     never replaces one with a newer epoch.

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,15 +56,23 @@ func valid(t *testing.T, file string) {
 	if out, err := exec.Command(haproxyPath(t), "-c", "-f", file).CombinedOutput(); err != nil {
 		t.Errorf("haproxy -c: %v\n%s", err, out)
 	}
+	text, err := os.ReadFile(file)
+	must(t, err)
+	seen := map[string]bool{}
+	for _, m := range regexp.MustCompile(`(?m)^(?:frontend|backend|listen) (\S+)`).FindAllStringSubmatch(string(text), -1) {
+		if seen[m[1]] {
+			t.Errorf("two sections have the name %s, which HAProxy refuses from 3.3 on", m[1])
+		}
+		seen[m[1]] = true
+	}
 }
 
 func haproxyPath(t *testing.T) string {
 	t.Helper()
-	path := "/usr/sbin/haproxy"
-	if _, err := os.Stat(path); err == nil {
-		return path
-	}
 	path, err := exec.LookPath("haproxy")
+	if err != nil {
+		path, err = exec.LookPath("/usr/sbin/haproxy")
+	}
 	if err != nil {
 		suite.Missing(t, "the Debian package haproxy")
 	}

@@ -369,7 +369,7 @@ func TestRealConsul(t *testing.T) {
 	l := lab.ForTest(t, lab.Options{})
 	c, err := l.Consul(b.ctx, lab.ConsulOptions{Name: "consul", Binary: lab.ConsulForTest(t), ACL: true})
 	must(t, err)
-	b.cfg.Consul = templates.Consul{Address: c.Addr, TokenFile: writeFile(t, c.Token+"\n")}
+	b.cfg.Consul = templates.Consul{Addresses: []string{c.Addr}, TokenFile: writeFile(t, c.Token+"\n")}
 	put := func(text string) {
 		t.Helper()
 		status, answer, err := c.Call(b.ctx, http.MethodPut, "/v1/kv/mysql/master/main/remora", text)

@@ -181,7 +181,8 @@ func newBench(t *testing.T) *bench {
 	b := &bench{T: t, ctx: ctx, kv: newKV(t), log: &safeBuffer{}}
 	b.cfg = templates.Config{
 		Source: templates.HAProxy, Destination: filepath.Join(t.TempDir(), "haproxy.cfg"), Retry: 50 * time.Millisecond,
-		Consul: templates.Consul{Address: b.kv.addr(), Token: token},
+		Consul: templates.Consul{Addresses: []string{b.kv.addr()}, Token: token},
+		Lookup: func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }, // no name server
 		Log:    slog.New(slog.NewTextHandler(b.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
 	return b

@@ -36,7 +36,7 @@ func FuzzConsulTemplate(f *testing.F) {
 		r, err := templates.New(templates.Config{
 			Source:      writeFile(t, source),
 			Destination: filepath.Join(t.TempDir(), "out"),
-			Consul:      templates.Consul{Address: string(fakeserver.Relay(t, "", 0, answer))},
+			Consul:      templates.Consul{Addresses: []string{string(fakeserver.Relay(t, "", 0, answer))}},
 		})
 		must(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)

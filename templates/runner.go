@@ -38,7 +38,9 @@ type Runner struct {
 	secret     atomic.Pointer[string]          // the current token
 	busy       atomic.Bool                     // a new file is being checked, written or loaded
 	checked    atomic.Pointer[<-chan struct{}] // the value of news at the last check of a file
+	agent      atomic.Int32                    // the index of the agent of Consul that is asked first
 	unverified unverifiedReload
+	addresses  map[string][]string // of the servers in the file, by host; nil: the name had none
 
 	mu        sync.Mutex
 	status    Status
@@ -87,10 +89,7 @@ func (r *Runner) Run(ctx context.Context) {
 		switch r.session(ctx, false) {
 		case unreachable:
 			delay = min(delay*2, lastDelay)
-		case answered:
-			delay = firstDelay
-		case noAnswer:
-			r.awaitAnswer(ctx)
+		case answered, noAnswer:
 			delay = firstDelay
 		case routeChanged:
 			delay = firstDelay
@@ -107,10 +106,7 @@ func (r *Runner) Run(ctx context.Context) {
 func (r *Runner) Once(ctx context.Context) error {
 	r.isOnce = true
 	for ctx.Err() == nil {
-		end := r.session(ctx, true)
-		if end == noAnswer {
-			r.awaitAnswer(ctx)
-		} else if end != unreachable {
+		if end := r.session(ctx, true); end != noAnswer && end != unreachable {
 			break
 		}
 		async.Sleep(ctx, firstDelay)
@@ -154,6 +150,8 @@ func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
 	defer r.start(m)()
 	w := r.watchdog()
 	defer w.stop()
+	names := time.NewTicker(namesEvery)
+	defer names.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -162,7 +160,7 @@ func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
 			r.fail(BadTemplate, err)
 			return end
 		case err := <-m.ServerErrCh:
-			r.fail(NoConsul, fmt.Errorf("%w; the old file was kept", err))
+			r.reportNoAnswer(err.Error())
 			return end
 		case <-m.RenderEventCh():
 			s := r.observe(m)
@@ -172,8 +170,15 @@ func (r *Runner) session(ctx context.Context, once bool) (end outcome) {
 			if once && s != NoData {
 				return done
 			}
+			if r.followNames(ctx) {
+				return routeChanged
+			}
 			w.onState(s)
 			end = answered
+		case <-names.C:
+			if r.followNames(ctx) {
+				return routeChanged
+			}
 		case <-w.news:
 			if w.onSwitch() {
 				return routeChanged

@@ -349,7 +349,7 @@ func TestNoCredentialsOfTheEnvironment(t *testing.T) {
 		http.Error(w, "no", http.StatusForbidden)
 	}))
 	defer server.Close()
-	b.cfg.Consul = templates.Consul{Address: strings.TrimPrefix(server.URL, "http://")}
+	b.cfg.Consul = templates.Consul{Addresses: []string{strings.TrimPrefix(server.URL, "http://")}}
 	b.run()
 	b.awaits(templates.NoConsul)
 	head := <-asked

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/dial"
 )
 
 // The errors of Switch; test with errors.Is.
@@ -82,7 +83,8 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 // haproxy contains the data of one switch.
 type haproxy struct {
 	socket, backend, server string
-	ip, port                string // address of the writer; empty: no writer
+	ip, port                string   // address of the writer; empty: no writer
+	others                  []string // all addresses of its name; a name server may change their order
 }
 
 // serverState is a server in the output of `show servers state`.
@@ -103,13 +105,10 @@ func (s *haproxy) resolveWriter(ctx context.Context, writer string) error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return fmt.Errorf("port %q", port)
 	}
-	if net.ParseIP(host) == nil {
-		addrs, err := net.DefaultResolver.LookupHost(ctx, host)
-		if err != nil {
-			return err
-		}
-		host = addrs[0]
+	if s.others, err = dial.Lookup(ctx, host); err != nil {
+		return err
 	}
+	host = s.others[0]
 	ip := net.ParseIP(host)
 	if ip == nil { // an address with a zone, such as fe80::1%eth0
 		return fmt.Errorf("HAProxy does not support the address %q", host)
@@ -270,7 +269,7 @@ func (s *haproxy) sessions(answer string) []string {
 }
 
 func (s *haproxy) at(have serverState) bool {
-	return s.ip != "" && have.ip == s.ip && have.port == s.port
+	return s.ip != "" && (have.ip == s.ip || slices.Contains(s.others, have.ip)) && have.port == s.port
 }
 
 // close sets the server to maintenance and ends its sessions, even if the configuration file has no

@@ -1,20 +1,12 @@
 package templates
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"time"
-
-	"github.com/remora-ha/remora/internal/async"
 )
 
-// minAnswerTimeout is the shortest time limit for an answer of Consul.
-const minAnswerTimeout = 2 * time.Second
-
 // watchdog ends a session with Consul if there is no answer, or no newer data although a newer
-// route is committed. Without it a frozen Consul would block the session, because its connections
-// stay open.
+// route is committed. So it notices a frozen agent before the blocking query does.
 type watchdog struct {
 	r       *Runner
 	state   State           // the last state of the session
@@ -37,8 +29,10 @@ func (w *watchdog) stop() {
 	w.overdue.Stop()
 }
 
-// answerTimeout is how long a session waits for its first answer.
-func (r *Runner) answerTimeout() time.Duration { return max(2*r.cfg.Retry, minAnswerTimeout) }
+// answerTimeout is how long a session waits for its first answer. That is enough to try each agent.
+func (r *Runner) answerTimeout() time.Duration {
+	return max(2*r.cfg.Retry, time.Duration(len(r.cfg.Consul.Addresses))*r.cfg.Consul.Timeout+time.Second)
+}
 
 // onState handles a new state of the session.
 func (w *watchdog) onState(s State) {
@@ -92,7 +86,8 @@ func (w *watchdog) onOverdue() bool {
 	behind := w.r.behind()
 	switch {
 	case w.state == Waiting:
-		w.r.reportNoAnswer()
+		w.r.reportNoAnswer(fmt.Sprintf("either Consul has not responded for %v, or a key that the template needs is missing",
+			w.r.answerTimeout()))
 	case behind == "":
 		w.late = false
 		return false
@@ -104,43 +99,10 @@ func (w *watchdog) onOverdue() bool {
 }
 
 // reportNoAnswer reports in the status that Consul does not answer.
-func (r *Runner) reportNoAnswer() {
-	text := fmt.Sprintf(
-		"either Consul has not responded for %v, or a key that the template needs is missing; the old file was kept",
-		r.answerTimeout())
+func (r *Runner) reportNoAnswer(cause string) {
+	text := cause + "; the old file was kept"
 	if behind := r.behind(); behind != "" {
 		text += "; " + behind
 	}
 	r.fail(NoConsul, fmt.Errorf("%s", text))
-}
-
-// awaitAnswer waits until Consul answers, or ctx ends. An abandoned session leaves a request open
-// until Consul answers it, so the next session starts only after that.
-func (r *Runner) awaitAnswer(ctx context.Context) {
-	for ctx.Err() == nil && !r.answers(ctx) {
-		r.reportNoAnswer()
-		async.Sleep(ctx, lastDelay)
-	}
-}
-
-// answers sends a request to Consul, without a token. Any answer is sufficient, also an error,
-// which the next session handles.
-func (r *Runner) answers(ctx context.Context) bool {
-	limited, cancel := context.WithTimeout(ctx, r.answerTimeout())
-	defer cancel()
-	wire, err := r.transport()
-	if err != nil {
-		return true
-	}
-	defer wire.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(limited, http.MethodGet, wire.URL()+"/v1/kv/?keys&separator=/", nil)
-	if err != nil {
-		return true
-	}
-	resp, err := wire.RoundTrip(req)
-	if err != nil {
-		return limited.Err() == nil
-	}
-	_ = resp.Body.Close()
-	return true
 }

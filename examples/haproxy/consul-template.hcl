@@ -1,5 +1,6 @@
 # consul-template 0.30 or later, instead of `remora kv render`. Run it with REMORA_HAPROXY_HARD_STOP_AFTER=5s in its
-# environment: a reload alone leaves the sessions to an old writer alone. The template is templates/haproxy.cfg.ctmpl.
+# environment: a reload alone leaves the sessions to an old writer alone.
+# The package installs the template. In the source tree it is templates/haproxy.cfg.ctmpl.
 consul {
   address = "127.0.0.1:8500"
   retry {
@@ -10,7 +11,7 @@ consul {
 max_stale = "0s" # what Consul's leader says
 
 template {
-  source      = "/etc/remora/haproxy.cfg.ctmpl"
+  source      = "/usr/share/remora/templates/haproxy.cfg.ctmpl"
   destination = "/etc/haproxy/haproxy.cfg"
   perms       = "0644"
   error_fatal = false

@@ -1,5 +1,6 @@
 // Package consulhttp is the HTTP transport to Consul, for the publisher and for consul-template. It
-// refuses answers that could crash their libraries, or make them use much memory.
+// applies their common options, and refuses answers that could crash their libraries, or make them
+// use much memory.
 package consulhttp
 
 import (
@@ -18,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/pemfile"
 )
 
@@ -37,40 +39,35 @@ var (
 	errIncomplete = fmt.Errorf("%w: an entry is incomplete, so it is not from Consul", ErrInvalid)
 )
 
-// TLS are the settings for HTTPS.
-type TLS struct {
-	CAFile, CertFile, KeyFile, ServerName string
-	Insecure                              bool
-}
+// MaxConnections limits the connections of one Transport. By default, an agent accepts 200 from all
+// programs of a host together.
+const MaxConnections = 24
 
 // Transport sends each request to one agent, whatever host its URL names.
 type Transport struct {
-	*http.Transport
+	*dial.Transport
+	options      Options
 	scheme, host string
 }
 
 // New returns the transport for host:port, or for an address with the scheme http, https or unix.
-// An address without a scheme uses HTTPS if isSecure is true. The timeout limits a new connection.
-func New(address string, isSecure bool, settings TLS, timeout time.Duration) (t *Transport, err error) {
-	dialer := &net.Dialer{Timeout: timeout, KeepAlive: 15 * time.Second}
-	t = &Transport{scheme: "http", Transport: &http.Transport{
-		Proxy:       nil, // a proxy from the environment would see the token
-		DialContext: dialer.DialContext, TLSHandshakeTimeout: timeout, MaxIdleConnsPerHost: 4,
-		IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: maxHeader,
-	}}
-	scheme, rest, hasScheme := strings.Cut(address, "://")
-	if !hasScheme {
-		scheme, rest = "", address
-	}
+func New(address string, options Options) (t *Transport, err error) {
+	dialer := &net.Dialer{Timeout: options.Timeout, KeepAlive: 15 * time.Second}
+	t = &Transport{options: options, scheme: "http", Transport: dial.NewTransport(&http.Transport{
+		Proxy:           nil, // a proxy from the environment would see the token
+		MaxConnsPerHost: MaxConnections, MaxIdleConnsPerHost: MaxConnections, IdleConnTimeout: time.Minute,
+		TLSHandshakeTimeout: options.Timeout, MaxResponseHeaderBytes: maxHeader,
+	}, dialer)}
+	scheme, rest := splitAddress(address)
 	t.host = strings.TrimSuffix(rest, "/")
 	switch {
 	case scheme == "unix":
 		t.host, t.DialContext = "localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "unix", rest)
 		}
-	case scheme == "https", scheme == "" && isSecure:
+	case scheme == "https", scheme == "" && (options.IsSecure || options.TLS != TLS{}):
 		t.scheme = "https"
-		t.TLSClientConfig, err = settings.config()
+		t.TLSClientConfig, err = options.TLS.config()
 	}
 	return t, err
 }
@@ -106,6 +103,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Host, r.URL.Scheme = "", t.scheme
 	r.URL.Host, _, _ = strings.Cut(t.host, "/")
+	t.options.scope(r.URL)
 	r.Header.Del("Accept-Encoding") // then the limits apply to the uncompressed answer
 	resp, err := t.Transport.RoundTrip(r)
 	if err != nil {

@@ -1,5 +1,6 @@
 // Package dial opens TCP connections without depending on a slow name server. With one dead name
-// server each lookup takes seconds, and a failover needs many connections.
+// server each lookup takes seconds, and a failover needs many connections. It also notices names
+// that have moved, and addresses of a name that have failed.
 package dial
 
 import (
@@ -49,8 +50,9 @@ type answers struct {
 	mu       sync.Mutex
 	last     []string // of the last lookup that succeeded
 	running  *lookup
-	began    time.Time // of the newest lookup
-	failedAt time.Time // the end of the last lookup, if it got no prompt answer
+	began    time.Time            // of the newest lookup
+	failedAt time.Time            // the end of the last lookup, if it got no prompt answer
+	avoided  map[string]time.Time // when "ip:port" has last failed
 }
 
 type lookup struct {
@@ -80,9 +82,16 @@ func (r *resolver) dial(ctx context.Context, d *net.Dialer, address string) (con
 	return conn, err
 }
 
+func (r *resolver) answersOf(host string) *answers {
+	stored, ok := r.hosts.Load(host)
+	if !ok {
+		stored, _ = r.hosts.LoadOrStore(host, &answers{})
+	}
+	return stored.(*answers)
+}
+
 func (r *resolver) resolve(ctx context.Context, host string) ([]string, error) {
-	stored, _ := r.hosts.LoadOrStore(host, &answers{})
-	a := stored.(*answers)
+	a := r.answersOf(host)
 	a.mu.Lock()
 	l, isKnown := r.start(ctx, host, a), a.last != nil
 	a.mu.Unlock()

@@ -36,17 +36,25 @@ func newToken(t *testing.T, c *lab.Consul, name, rules string) string {
 	return made.SecretID
 }
 
+// documentedPolicies returns the policy for Remora, and the one for DNS.
+func documentedPolicies(t *testing.T) (list []string) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/optional/consul.md")
+	must(t, err)
+	for _, m := range regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllSubmatch(page, -1) {
+		list = append(list, string(m[1]))
+	}
+	if len(list) < 2 {
+		t.Fatal("docs/optional/consul.md lacks a policy")
+	}
+	return list
+}
+
 func TestAccessIsDenied(t *testing.T) {
 	t.Parallel()
 	c := agents(t, lab.ConsulOptions{ACL: true})[0]
-	page, err := os.ReadFile("../../docs/optional/consul.md")
-	must(t, err)
-	rules := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindSubmatch(page)
-	if rules == nil {
-		t.Fatal("docs/optional/consul.md shows no policy")
-	}
 	d := open(7, "db1:3306")
-	good := publisher(t, Config{Address: c.Addr, Token: newToken(t, c, "documented", string(rules[1]))})
+	good := publisher(t, Config{Address: c.Addr, Token: newToken(t, c, "documented", documentedPolicies(t)[0])})
 	unknown := "11111111-2222-3333-4444-555555555555"
 	denied := map[string]string{
 		"no token": "", "an unknown token": unknown, "a token for other keys": newToken(t, c, "other", `key_prefix "other/" { policy = "write" }`),
@@ -62,10 +70,6 @@ func TestAccessIsDenied(t *testing.T) {
 			}
 			if s := p.Check(within(t), []string{"main"}); !s.Denied || s.Error == "" || strings.Contains(s.Error, unknown) {
 				t.Errorf("%s, %s, the check: %+v", name, when, s)
-			}
-			if err := p.Register(within(t), "main",
-				[]Service{{Name: "mysql", Addr: "db1:3306", Health: Passing}}); !errors.Is(err, ErrDenied) {
-				t.Errorf("%s registers: %v", name, err)
 			}
 		}
 		_, err := good.Publish(within(t), d)
@@ -98,9 +102,5 @@ func TestAccessIsDenied(t *testing.T) {
 	byHand(t, c, http.MethodDelete, keys.Port(), "")
 	if got := next(t, drifts); len(got) != 1 {
 		t.Errorf("with the documented policy Watch sees %v", got)
-	}
-	must(t, good.Register(within(t), "main", []Service{{Name: "mysql", Addr: "db1:3306", Health: Passing}}))
-	if m, err := good.members(within(t), "mysql"); err != nil || len(m) != 1 {
-		t.Errorf("members: %v, %v", m, err)
 	}
 }

@@ -21,23 +21,17 @@ const maxQuote = 200
 
 // newClient creates the client of Consul's API with its own transport. The API would take missing
 // settings from the environment.
-func newClient(cfg Config) (*api.Client, *http.Transport, error) {
-	wire, err := consulhttp.New(cfg.Address, cfg.TLS != TLS{},
-		consulhttp.TLS{CAFile: cfg.TLS.CAFile,
-			CertFile: cfg.TLS.CertFile, KeyFile: cfg.TLS.KeyFile, ServerName: cfg.TLS.ServerName, Insecure: cfg.TLS.Insecure},
-		cfg.Timeout)
+func newClient(cfg Config) (*api.Client, *consulhttp.Transport, error) {
+	wire, err := consulhttp.New(cfg.Address, cfg.Options)
 	if err != nil {
 		return nil, nil, err
 	}
 	client, err := api.NewClient(&api.Config{
 		Address:    wire.URL(),
-		Datacenter: cfg.Datacenter,
-		Namespace:  cfg.Namespace,
-		Partition:  cfg.Partition,
 		Token:      "-", // apiTransport sets the right one
 		HttpClient: &http.Client{Transport: &apiTransport{wire: wire, cfg: cfg}},
 	})
-	return client, wire.Transport, err
+	return client, wire, err
 }
 
 // apiTransport sends requests with exactly the configured settings. It detects answers that do not
@@ -52,12 +46,6 @@ func (c *apiTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.Header.Del("X-Consul-Token")
 	if c.cfg.Token != "" {
 		r.Header.Set("X-Consul-Token", c.cfg.Token)
-	}
-	for name, configured := range map[string]string{"ns": c.cfg.Namespace, "partition": c.cfg.Partition} {
-		if q := r.URL.Query(); configured == "" && q.Has(name) {
-			q.Del(name)
-			r.URL.RawQuery = q.Encode()
-		}
 	}
 	resp, err := c.wire.RoundTrip(r)
 	if err != nil {

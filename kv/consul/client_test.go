@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/internal/consulhttp"
 	"github.com/remora-ha/remora/kv"
 )
 
@@ -120,7 +121,7 @@ func TestNoHTTPAtAll(t *testing.T) {
 				}
 			}()
 			t.Cleanup(func() { l.Close(); <-ended })
-			p := publisher(t, Config{Address: l.Addr().String(), Timeout: 200 * time.Millisecond})
+			p := publisher(t, Config{Address: l.Addr().String(), Options: consulhttp.Options{Timeout: 200 * time.Millisecond}})
 			if _, err = p.Publish(within(t), open(7, "db1:3306")); !errors.Is(err, c.want) {
 				t.Errorf("want %v, got %v", c.want, err)
 			}
@@ -137,7 +138,7 @@ func TestNothingComesFromTheEnvironment(t *testing.T) {
 	t.Setenv("CONSUL_NAMESPACE", "leaked")
 	t.Setenv("CONSUL_PARTITION", "leaked")
 	t.Setenv("CONSUL_CACERT", "/leaked")
-	for _, cfg := range []Config{{}, {Token: "mine", Namespace: "team", Partition: "p1", Datacenter: "dc2"}} {
+	for _, cfg := range []Config{{}, {Token: "mine", Options: consulhttp.Options{Namespace: "team", Partition: "p1", Datacenter: "dc2"}}} {
 		var seen []string
 		cfg.Address = answer(t, func(w http.ResponseWriter, r *http.Request) {
 			q := r.URL.Query()
@@ -219,18 +220,18 @@ func TestTLS(t *testing.T) {
 	s.StartTLS()
 	t.Cleanup(s.Close)
 	addr := s.Listener.Addr().String()
-	good := TLS{CAFile: ca.file, CertFile: clientCert, KeyFile: clientKey, ServerName: "consul.internal"}
+	good := consulhttp.TLS{CAFile: ca.file, CertFile: clientCert, KeyFile: clientKey, ServerName: "consul.internal"}
 	for name, c := range map[string]struct {
 		cfg  Config
 		want error
 	}{
-		"all is well":         {Config{Address: "https://" + addr, TLS: good}, nil},
-		"without a scheme":    {Config{Address: addr, TLS: good}, nil},
-		"unverified":          {Config{Address: addr, TLS: TLS{Insecure: true, CertFile: clientCert, KeyFile: clientKey}}, nil},
-		"another name":        {Config{Address: addr, TLS: TLS{CAFile: ca.file, CertFile: clientCert, KeyFile: clientKey}}, ErrDenied},
-		"another authority":   {Config{Address: addr, TLS: TLS{CAFile: otherCA.file, CertFile: clientCert, KeyFile: clientKey, ServerName: "consul.internal"}}, ErrDenied},
-		"no certificate":      {Config{Address: addr, TLS: TLS{CAFile: ca.file, ServerName: "consul.internal"}}, ErrDenied},
-		"a wrong certificate": {Config{Address: addr, TLS: TLS{CAFile: ca.file, CertFile: wrongCert, KeyFile: wrongKey, ServerName: "consul.internal"}}, ErrDenied},
+		"all is well":         {Config{Address: "https://" + addr, Options: consulhttp.Options{TLS: good}}, nil},
+		"without a scheme":    {Config{Address: addr, Options: consulhttp.Options{TLS: good}}, nil},
+		"unverified":          {Config{Address: addr, Options: consulhttp.Options{TLS: consulhttp.TLS{Insecure: true, CertFile: clientCert, KeyFile: clientKey}}}, nil},
+		"another name":        {Config{Address: addr, Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: ca.file, CertFile: clientCert, KeyFile: clientKey}}}, ErrDenied},
+		"another authority":   {Config{Address: addr, Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: otherCA.file, CertFile: clientCert, KeyFile: clientKey, ServerName: "consul.internal"}}}, ErrDenied},
+		"no certificate":      {Config{Address: addr, Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: ca.file, ServerName: "consul.internal"}}}, ErrDenied},
+		"a wrong certificate": {Config{Address: addr, Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: ca.file, CertFile: wrongCert, KeyFile: wrongKey, ServerName: "consul.internal"}}}, ErrDenied},
 		"no TLS":              {Config{Address: addr}, ErrRefused},
 		"TLS where none is":   {Config{Address: "https://" + answer(t, say(200, "", ""))}, ErrRefused},
 	} {
@@ -266,13 +267,13 @@ func TestBadConfigurations(t *testing.T) {
 		"expected host:port":                 {Address: "ftp://a"},
 		"has no host":                        {Address: "https://"},
 		"use an ACL token":                   {Address: "http://user:pass@a:8500"},
-		"does not use https":                 {Address: "http://a:8500", TLS: TLS{Insecure: true}},
-		"both a certificate file":            {Address: "a:8500", TLS: TLS{CertFile: certFile}},
-		"a timeout is negative":              {Address: "a:8500", Timeout: -1},
+		"does not use https":                 {Address: "http://a:8500", Options: consulhttp.Options{TLS: consulhttp.TLS{Insecure: true}}},
+		"both a certificate file":            {Address: "a:8500", Options: consulhttp.Options{TLS: consulhttp.TLS{CertFile: certFile}}},
+		"a timeout is negative":              {Address: "a:8500", Options: consulhttp.Options{Timeout: -1}},
 		"single slashes":                     {Address: "a:8500", Prefix: "a//b"},
-		"CA certificate:":                    {Address: "a:8500", TLS: TLS{CAFile: "/does/not/exist"}},
-		"does not contain a PEM certificate": {Address: "a:8500", TLS: TLS{CAFile: nothing}},
-		"client certificate:":                {Address: "a:8500", TLS: TLS{CertFile: certFile, KeyFile: nothing}},
+		"CA certificate:":                    {Address: "a:8500", Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: "/does/not/exist"}}},
+		"does not contain a PEM certificate": {Address: "a:8500", Options: consulhttp.Options{TLS: consulhttp.TLS{CAFile: nothing}}},
+		"client certificate:":                {Address: "a:8500", Options: consulhttp.Options{TLS: consulhttp.TLS{CertFile: certFile, KeyFile: nothing}}},
 	} {
 		p, err := New(cfg)
 		if err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/consulhttp"
 	"github.com/remora-ha/remora/kv"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
@@ -128,7 +129,7 @@ func TestALateWriteFails(t *testing.T) {
 		}
 		epoch := dump(t, c)[keys.Document()].Flags
 		leader, deposed := publisher(t, Config{Address: c.Addr}),
-			publisher(t, Config{Address: proxy.URL, Timeout: 30 * time.Second})
+			publisher(t, Config{Address: proxy.URL, Options: consulhttp.Options{Timeout: 30 * time.Second}})
 		result := make(chan error)
 		go func() {
 			_, err := deposed.Publish(within(t), open(epoch+1, "db1:3306"))
@@ -183,7 +184,7 @@ func TestTheHighestEpochWins(t *testing.T) {
 	var highest uint64
 	wins := 0
 	for i := range 6 {
-		p := publisher(t, Config{Address: c.Addr, Timeout: 20 * time.Second})
+		p := publisher(t, Config{Address: c.Addr, Options: consulhttp.Options{Timeout: 20 * time.Second}})
 		random := rand.New(rand.NewPCG(seed, uint64(i)))
 		group.Go(func() {
 			for round := range 25 {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/consulhttp"
 	"github.com/remora-ha/remora/kv"
 )
 
@@ -18,7 +19,7 @@ import (
 type Publisher struct {
 	cfg    Config
 	client *api.Client
-	wire   *http.Transport
+	wire   *consulhttp.Transport
 	writer *kv.Writer
 
 	ctx    context.Context // ends with Close
@@ -31,7 +32,7 @@ func New(cfg Config) (*Publisher, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	cfg.Timeout, cfg.Wait = cmp.Or(cfg.Timeout, DefaultTimeout), cmp.Or(cfg.Wait, DefaultWait)
+	cfg.Options = cfg.WithDefaults()
 	cfg.Name = cmp.Or(cfg.Name, cfg.Address)
 	client, wire, err := newClient(cfg)
 	if err != nil {
@@ -49,10 +50,11 @@ func (p *Publisher) Close() {
 	p.wire.CloseIdleConnections()
 }
 
-// Publish writes the document to the keys of its cluster, all or none, and reverts changes by
-// others. Without differences it only reads.
+// Publish writes the document to the keys of its cluster, all or none, and to its service. It
+// reverts changes by others. Without differences it only reads.
 //
-// Errors: ErrStale, ErrDenied, ErrConflict (all: nothing was changed), ErrUnreachable, ErrRefused.
+// Errors: ErrStale, ErrDenied, ErrConflict (all: nothing was changed), ErrUnreachable, ErrRefused,
+// ErrIncomplete.
 func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result, error) {
 	what := fmt.Sprintf("cannot publish the topology of cluster %s (epoch %d)", d.Cluster, d.Epoch)
 	if err := kv.Check(d); err != nil {
@@ -64,7 +66,7 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result
 	if err == nil {
 		return res, err
 	}
-	if errors.Is(err, kv.ErrStale) || errors.Is(err, kv.ErrConflict) {
+	if kv.IsFinal(err) {
 		err = fmt.Errorf("%s: %s: %w", p.cfg.where(), what, err)
 	} else {
 		err = p.explain(what, err)
@@ -74,25 +76,6 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) (kv.Result
 
 // Forget is [kv.Writer.Forget].
 func (p *Publisher) Forget(cluster string) { p.writer.Forget(cluster) }
-
-// store implements [kv.Store].
-type store struct{ *Publisher }
-
-func (s store) Read(ctx context.Context, k kv.Keys) (map[string]kv.Entry, error) {
-	return s.read(ctx, k)
-}
-
-func (s store) Write(ctx context.Context, k kv.Keys, epoch uint64, want map[string]string,
-	have map[string]kv.Entry) (changed bool, err error) {
-	ops := diff(k, epoch, want, have)
-	if ops == nil {
-		return false, nil
-	}
-	if err = s.write(ctx, ops); err != nil && !errors.Is(err, kv.ErrConflict) && !errors.Is(err, ErrDenied) {
-		s.Forget(k.Cluster()) // the transaction may have been executed
-	}
-	return true, err
-}
 
 // Show compares without any change. Errors: those of Publish, except ErrStale and ErrConflict.
 func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Stored, error) {
@@ -107,6 +90,13 @@ func (p *Publisher) Show(ctx context.Context, d topology.Document) (topology.Sto
 	s.Store = p.cfg.Name
 	if err != nil {
 		return s, p.explain(what, err)
+	}
+	if p.cfg.Services {
+		have, err := p.readCatalog(ctx, d.Cluster)
+		if err != nil {
+			return s, p.explain(what, err)
+		}
+		s.Changes = append(s.Changes, have.changes(d.Cluster, have.instancesOf(d))...)
 	}
 	return s, nil
 }
@@ -163,18 +153,30 @@ func visible(pairs api.KVPairs, meta *api.QueryMeta) (map[string]kv.Entry, error
 	return have, nil
 }
 
-// write executes a transaction. ErrConflict: it was rolled back, because the document has changed
-// since it was read.
-func (p *Publisher) write(ctx context.Context, ops api.TxnOps) error {
+// write executes a transaction whose first operation checks the document, and returns the new index
+// of that. ErrConflict: it was rolled back, because the document has changed since it was read.
+func (p *Publisher) write(ctx context.Context, ops api.TxnOps) (index uint64, _ error) {
+	keys := 0
+	for _, op := range ops {
+		if op.KV != nil { // a transaction ignores the namespace and the partition of its request
+			op.KV.Namespace, op.KV.Partition = p.cfg.Namespace, p.cfg.Partition
+			keys++
+		}
+	}
 	ok, resp, _, err := p.client.Txn().Txn(ops, (&api.QueryOptions{}).WithContext(ctx))
 	switch {
 	case err != nil:
-		return fmt.Errorf("the transaction with %d keys failed: %w", len(ops), err)
-	case ok && len(resp.Results) == len(ops):
-		return nil
-	case ok:
-		return fmt.Errorf("sent a transaction with %d keys, but Consul returned %d results", len(ops), len(resp.Results))
+		return 0, fmt.Errorf("the transaction with %d keys failed: %w", keys, err)
+	case !ok:
+		return 0, rollbackError(resp)
+	case len(resp.Results) < keys || resp.Results[0] == nil || resp.Results[0].KV == nil:
+		return 0, fmt.Errorf("sent a transaction with %d keys, but Consul returned %d results", keys, len(resp.Results))
 	}
+	return resp.Results[0].KV.ModifyIndex, nil
+}
+
+// rollbackError returns why Consul has rolled a transaction back.
+func rollbackError(resp *api.TxnResponse) error {
 	var texts []string
 	for _, e := range resp.Errors {
 		if e == nil {

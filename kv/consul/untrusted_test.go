@@ -57,18 +57,18 @@ func FuzzStore(f *testing.F) {
 	})
 }
 
-// FuzzConsul publishes, checks and registers with a server that sends arbitrary answers.
+// FuzzConsul publishes, shows and checks with a server that sends arbitrary answers.
 func FuzzConsul(f *testing.F) {
 	for _, body := range []string{`[null]`, `[{"Key":"mysql/master/main","ModifyIndex":1}]`, `{"a":null}`,
+		`[{"Node":"remora-cluster-main","Key":"mysql/master/main","ModifyIndex":1}]`, `{"Results":[null,{},{},{},{},{}]}`,
 		`{"Results":[null],"Errors":[{"OpIndex":99}]}`} {
 		f.Add(fakeserver.HTTP(body))
 	}
 	f.Fuzz(func(t *testing.T, answer []byte) {
-		p := publisher(t, Config{Address: string(fakeserver.Relay(t, "", 0, answer))})
+		p := publisher(t, Config{Address: string(fakeserver.Relay(t, "", 0, answer)), Services: true})
 		fakeserver.Harmless(t, func() {
 			_, _ = p.Publish(within(t), open(7, "10.0.0.1:3306"))
 			_, _ = p.Show(within(t), open(7, "10.0.0.1:3306"))
-			_ = p.Register(within(t), "main", nil)
 			p.Check(within(t), []string{"main"})
 		})
 	})

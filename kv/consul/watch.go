@@ -64,11 +64,7 @@ func (p *Publisher) Watch(ctx context.Context, notice func(drift []topology.Chan
 
 // await returns all keys below the prefix as soon as their index differs from the given one.
 func (p *Publisher) await(ctx context.Context, index uint64) (map[string]kv.Entry, uint64, error) {
-	limit := p.cfg.Timeout
-	if index > 0 {
-		limit += p.cfg.Wait + p.cfg.Wait/16 // Consul adds up to 1/16 to the waiting time
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, p.cfg.Limit(index > 0))
 	defer cancel()
 	opts := &api.QueryOptions{WaitIndex: index, WaitTime: p.cfg.Wait}
 	pairs, meta, err := p.client.KV().List(p.cfg.prefix()+"/", opts.WithContext(ctx))

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/consulhttp"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
 )
@@ -154,9 +155,9 @@ func TestARestartWithAnEmptyStore(t *testing.T) {
 func TestFrozenConsulDelaysNoCaller(t *testing.T) {
 	t.Parallel()
 	list := agents(t, lab.ConsulOptions{}, lab.ConsulOptions{Datacenter: "dc2"})
-	frozen := publisher(t, Config{Name: "east", Address: list[0].Addr, Timeout: 300 * time.Millisecond,
-		Wait: 100 * time.Millisecond})
-	good := publisher(t, Config{Address: list[1].Addr, Datacenter: "dc2"})
+	frozen := publisher(t, Config{Name: "east", Address: list[0].Addr, Options: consulhttp.Options{Timeout: 300 * time.Millisecond,
+		Wait: 100 * time.Millisecond}})
+	good := publisher(t, Config{Address: list[1].Addr, Options: consulhttp.Options{Datacenter: "dc2"}})
 	_, err := frozen.Publish(within(t), open(6, "db1:3306"))
 	must(t, err)
 	_, troubles := follow(t, frozen, func() topology.Document { return open(6, "db1:3306") })

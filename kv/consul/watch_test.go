@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/consulhttp"
 )
 
 // lister starts a Consul without keys. Each of its answers has the index that `asked` returns.
 func lister(t *testing.T, asked func(index string) (next string)) *Publisher {
 	t.Helper()
-	return publisher(t, Config{Wait: time.Second, Address: answer(t, func(w http.ResponseWriter, r *http.Request) {
+	return publisher(t, Config{Options: consulhttp.Options{Wait: time.Second}, Address: answer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Consul-Index", asked(r.URL.Query().Get("index")))
 		w.WriteHeader(http.StatusNotFound)
 	})})

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"sync"
-	"time"
 )
 
 // Sizes in bytes, and operations, of ZooKeeper's protocol (zookeeper.jute).
@@ -34,14 +33,6 @@ type checkedConn struct {
 
 	mu       sync.Mutex
 	requests map[uint32]int32 // the operations that wait for a reply, by xid; nil before the connect
-}
-
-func dial(network, address string, timeout time.Duration) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: timeout}).Dial(network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &checkedConn{Conn: conn}, nil
 }
 
 // Write sends one request.

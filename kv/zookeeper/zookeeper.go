@@ -15,6 +15,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -42,7 +43,7 @@ type Config struct {
 	// User and Password are for the scheme digest. With them, only this user can change the znodes
 	// that Remora creates. Everybody can read them.
 	User, Password string
-	Timeout        time.Duration // limits one call
+	Timeout        time.Duration // limits one call to one server
 }
 
 // Validate returns an error if the configuration is invalid.
@@ -68,8 +69,10 @@ type Publisher struct {
 	cfg    Config
 	writer *kv.Writer
 
+	attempts atomic.Uint32 // to connect; it selects the next server
+
 	mu       sync.Mutex
-	conn     *zk.Conn // nil: not connected
+	session  *session // nil: none
 	isClosed bool
 }
 
@@ -86,9 +89,9 @@ func (p *Publisher) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.isClosed = true
-	if p.conn != nil {
-		go p.conn.Close() // it waits for a server that may not answer
-		p.conn = nil
+	if p.session != nil {
+		p.session.abandon()
+		p.session = nil
 	}
 }
 
@@ -161,62 +164,6 @@ func (p *Publisher) explain(what string, err error) error {
 	return fmt.Errorf("zookeeper %s: %s: %w", p.cfg.Name, what, err)
 }
 
-type silent struct{}
-
-func (silent) Printf(string, ...any) {}
-
-// connection returns the session. After the loss of a connection, the library opens another one.
-func (p *Publisher) connection() (*zk.Conn, error) {
-	p.mu.Lock()
-	conn, isClosed := p.conn, p.isClosed
-	p.mu.Unlock()
-	if isClosed {
-		return nil, zk.ErrClosing
-	} else if conn != nil {
-		return conn, nil
-	}
-	conn, _, err := zk.Connect(p.cfg.Addresses, sessionTimeout, zk.WithLogger(silent{}), zk.WithDialer(dial))
-	if err != nil {
-		return nil, err
-	}
-	if p.cfg.User != "" {
-		err = conn.AddAuth("digest", []byte(p.cfg.User+":"+p.cfg.Password))
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err == nil && p.conn == nil && !p.isClosed {
-		p.conn = conn
-		return conn, nil
-	}
-	go conn.Close()
-	if err == nil && p.conn != nil {
-		return p.conn, nil
-	}
-	return nil, cmp.Or(err, zk.ErrClosing)
-}
-
-// call limits requests by ctx and the timeout, because the library has no time limits. A write that
-// arrives late is harmless: it checks the version of the document.
-func call[T any](ctx context.Context, p *Publisher, do func(*zk.Conn) (T, error)) (none T, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, p.cfg.Timeout)
-	defer cancel()
-	var result T
-	done := make(chan error, 1)
-	go func() {
-		conn, err := p.connection()
-		if err == nil {
-			result, err = do(conn)
-		}
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return result, err
-	case <-ctx.Done():
-		return none, fmt.Errorf("no response: %w", ctx.Err())
-	}
-}
-
 // store implements [kv.Store]. The index of an entry is the version of its znode.
 type store struct{ *Publisher }
 
@@ -257,7 +204,7 @@ func (s store) Write(ctx context.Context, k kv.Keys, _ uint64, want map[string]s
 		return conn.Multi(ops...)
 	})
 	switch {
-	case errors.Is(err, zk.ErrBadVersion), errors.Is(err, zk.ErrNodeExists), errors.Is(err, zk.ErrNoNode):
+	case isConflict(err):
 		return false, kv.ErrConflict
 	case err != nil && !errors.Is(err, zk.ErrNoAuth):
 		s.Forget(k.Cluster()) // the transaction may have been executed

@@ -76,3 +76,15 @@ func TestFramesWithAnImpossibleSizeAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestOneWorkingServerIsEnough(t *testing.T) {
+	frozen := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) { _, _ = io.Copy(io.Discard, c) })
+	refusing := fakeserver.Serve(t, func(c net.Conn, _ <-chan struct{}) { _ = c.Close() })
+	// No name server is asked for a name with an empty label.
+	p := New(Config{Addresses: []string{"no..name:2181", string(frozen), string(refusing), emptyEnsemble(t, 10_000, -1, "")},
+		Timeout: time.Second})
+	defer p.Close()
+	if s := p.Check(t.Context(), []string{"main"}); s.Error != "" {
+		t.Error(s.Error)
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/mysql/login"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
@@ -64,8 +65,8 @@ func (l *Logs) open(ctx context.Context, file string) (*stream, error) {
 
 func (l *Logs) logIn(ctx context.Context, options login.Options) (_ *stream, guard *login.Conn, _ error) {
 	stop := func() bool { return true }
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		socket, err := (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext(ctx, network, address)
+	open := func(ctx context.Context, _, address string) (net.Conn, error) {
+		socket, err := dial.TCP(ctx, &net.Dialer{KeepAlive: 5 * time.Second}, address)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +74,7 @@ func (l *Logs) logIn(ctx context.Context, options login.Options) (_ *stream, gua
 		stop = context.AfterFunc(ctx, func() { _ = socket.Close() })
 		return guard, nil
 	}
-	conn, err := l.connect(ctx, dial)
+	conn, err := l.connect(ctx, open)
 	stop()
 	if err != nil {
 		if guard != nil {

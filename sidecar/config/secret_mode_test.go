@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remora-ha/remora/kv/consul"
+	"github.com/remora-ha/remora/internal/consulhttp"
 )
 
 func TestSecretFilesThatOthersCanReadAreReported(t *testing.T) {
@@ -26,7 +26,7 @@ func TestSecretFilesThatOthersCanReadAreReported(t *testing.T) {
 	c.MySQL.Password.File = file("password", 0o600)
 	c.ProxySQL.Password.File = filepath.Join(dir, "missing")
 	c.Consul = []Consul{{Token: Secret{File: file("consul", 0o604)},
-		TLS: consul.TLS{CertFile: file("cert", 0o644), KeyFile: file("key", 0o666)}}}
+		TLS: consulhttp.TLS{CertFile: file("cert", 0o644), KeyFile: file("key", 0o666)}}}
 
 	exposed := c.ExposedSecrets()
 	for _, name := range []string{"token", "consul", "key"} {

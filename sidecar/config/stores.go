@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/consulhttp"
 	"github.com/remora-ha/remora/internal/pemfile"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/kv/consul"
@@ -38,10 +39,10 @@ type Consul struct {
 	Namespace  string            `yaml:"namespace"`
 	Partition  string            `yaml:"partition"`
 	Token      Secret            `yaml:"token"`
-	TLS        consul.TLS        `yaml:"tls"`
+	TLS        consulhttp.TLS    `yaml:"tls"`
 	Timeout    topology.Duration `yaml:"timeout"` // of one request
 	Wait       topology.Duration `yaml:"wait"`    // of one blocking query
-	// Services is true if Remora also registers the servers as services.
+	// Services is true if Remora also publishes the routes as services in the catalog.
 	Services bool `yaml:"services"`
 }
 
@@ -131,8 +132,8 @@ func (c *Config) validateStores(report reportFunc) {
 			}
 		}
 		s.Prefix = cmp.Or(s.Prefix, consul.DefaultPrefix)
-		s.Timeout = cmp.Or(s.Timeout, topology.Duration(consul.DefaultTimeout))
-		s.Wait = cmp.Or(s.Wait, topology.Duration(consul.DefaultWait))
+		s.Timeout = cmp.Or(s.Timeout, topology.Duration(consulhttp.DefaultTimeout))
+		s.Wait = cmp.Or(s.Wait, topology.Duration(consulhttp.DefaultWait))
 		if s.Timeout < minConsulTimeout {
 			report(at+".timeout", "%s is too short; expected at least %s", s.Timeout, minConsulTimeout)
 		}
@@ -163,10 +164,6 @@ func (c *Config) validateTemplate(i int, destinations map[string]string, report 
 		return
 	case len(store.Addresses) == 0:
 		return // validateStores has reported this
-	case store.Datacenter != "" || store.Partition != "":
-		report(at+".consul", "Consul entry %q sets a datacenter or partition, which templates do not support; use one "+
-			"without these settings", store.Name)
-		return
 	}
 	if t.Source != "" {
 		if _, err := templates.Load(t.Source); err != nil {
@@ -194,10 +191,14 @@ func (c *Config) ConsulNamed(name string) (Consul, bool) {
 
 // Adapter returns the configuration of package consul for one agent.
 func (s *Consul) Adapter(address, token string) consul.Config {
-	return consul.Config{
-		Name: s.Name, Address: address, Prefix: s.Prefix, Datacenter: s.Datacenter, Namespace: s.Namespace,
-		Partition: s.Partition, Token: token, Timeout: s.Timeout.D(), Wait: s.Wait.D(), TLS: s.TLS,
-	}
+	return consul.Config{Name: s.Name, Address: address, Prefix: s.Prefix, Token: token, Services: s.Services,
+		Options: s.options()}
+}
+
+// options returns what the publisher and the templates have in common.
+func (s *Consul) options() consulhttp.Options {
+	return consulhttp.Options{Datacenter: s.Datacenter, Namespace: s.Namespace, Partition: s.Partition, TLS: s.TLS,
+		Timeout: s.Timeout.D(), Wait: s.Wait.D()}
 }
 
 // Adapter returns the configuration of package templates for one file.
@@ -207,10 +208,7 @@ func (t *Template) Adapter(c *Config, log *slog.Logger) (templates.Config, error
 		HidesOutput: true, DataDir: c.DataDir,
 		Source: t.Source, Destination: t.Destination, Check: t.Check, Reload: t.Reload,
 		ReloadTimeout: t.ReloadTimeout.D(), Prefix: s.Prefix, Env: t.Env,
-		Socket: t.HAProxySocket, Consul: templates.Consul{Address: s.Addresses[0], TLS: templates.TLS{
-			Enabled: s.TLS != consul.TLS{}, CAFile: s.TLS.CAFile, CertFile: s.TLS.CertFile, KeyFile: s.TLS.KeyFile,
-			ServerName: s.TLS.ServerName, Insecure: s.TLS.Insecure,
-		}},
+		Socket: t.HAProxySocket, Consul: templates.Consul{Addresses: s.Addresses, Options: s.options()},
 		Log: log,
 	}
 	if t.Permissions != "" {

@@ -21,7 +21,6 @@ func TestStoresAndTemplatesAreChecked(t *testing.T) {
 		east + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f, permissions: "rw"}]`:                                             `templates[0].permissions: invalid mode "rw"; use octal digits`,
 		east + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f, consul: west}]`:                                                  `"west" is not defined in the`,
 		east + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /d/f}, {source: "embedded:proxysql.cnf.ctmpl", destination: /d//f}]`: "/d//f is already the destination of templates[0]",
-		`consul: [{addresses: ["h:1"], datacenter: dc2}]` + "\n" + `templates: [{source: "embedded:haproxy.cfg.ctmpl", destination: /f}]`:            "which templates do not support",
 	} {
 		_, err := Parse("r.yaml", []byte(minimal+text+"\n"))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -23,6 +24,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/pemfile"
 )
 
@@ -105,7 +107,8 @@ func (w *Webhook) client() (*http.Client, error) {
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
-	return &http.Client{Transport: transport, Timeout: cmp.Or(w.Timeout, DefaultTimeout),
+	timeout := cmp.Or(w.Timeout, DefaultTimeout)
+	return &http.Client{Transport: dial.NewTransport(transport, &net.Dialer{Timeout: timeout}), Timeout: timeout,
 		CheckRedirect: checkRedirect}, nil
 }
 

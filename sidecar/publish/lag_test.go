@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/kv/consul"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -32,26 +31,5 @@ func TestLagNearTheLimitRarelyChangesTheDocument(t *testing.T) {
 	}
 	if got := k.lagOf(&topology.Server{Addr: fake.B, Reach: topology.Partial}, 0); got != topology.LagOK {
 		t.Errorf("one that cannot be read is %s; it was ok", got)
-	}
-}
-
-func TestAServiceHasItsRoleAndItsHealth(t *testing.T) {
-	fresh := &topology.State{}
-	route := topology.Route{Writer: fake.A, Readers: []topology.Reader{{Addr: fake.B, Weight: 1}}}
-	for name, tc := range map[string]struct {
-		i      topology.Server
-		tag    string
-		health consul.Health
-	}{
-		"the primary":         {topology.Server{Addr: fake.A, Reach: topology.Up, State: fresh}, "primary", consul.Passing},
-		"a reader":            {topology.Server{Addr: fake.B, Reach: topology.Up, State: fresh}, "replica", consul.Passing},
-		"one without reads":   {topology.Server{Addr: "c:3306", Reach: topology.Up, State: fresh}, "replica", consul.Warning},
-		"one that is down":    {topology.Server{Addr: fake.B, Reach: topology.Down}, "replica", consul.Critical},
-		"one nobody can read": {topology.Server{Addr: fake.B, Reach: topology.Partial}, "replica", consul.Warning},
-	} {
-		s := service("main", &tc.i, route)
-		if s.Name != "mysql-main" || len(s.Tags) != 1 || s.Tags[0] != tc.tag || s.Health != tc.health {
-			t.Errorf("%s is %+v", name, s)
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/kv"
-	"github.com/remora-ha/remora/kv/consul"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/templates"
 )
@@ -28,17 +27,10 @@ type Agent interface {
 	Close()
 }
 
-// Registry is an Agent that also has a catalog of services.
-type Registry interface {
-	// Register replaces all services of a group.
-	Register(ctx context.Context, group string, services []consul.Service) error
-}
-
 // Store is one KV store, which can have several agents.
 type Store struct {
-	Name     string
-	Agents   []Agent // in the order in which they are tried
-	Services bool    // register the servers as services; each agent is a Registry
+	Name   string
+	Agents []Agent // in the order in which they are tried
 }
 
 // Renderer renders one configuration file from a store.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,7 +15,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/kv"
-	"github.com/remora-ha/remora/kv/consul"
 )
 
 const (
@@ -23,6 +23,13 @@ const (
 	publishEvery = time.Second
 	// lagsWait is how long a new leader waits for the lag of the readers before it publishes.
 	lagsWait = 2 * time.Second
+	// recheckEvery is the interval at which an unchanged document is published again, and
+	// recheckSpacing the additional time for each cluster. No watch shows that a name has moved, or
+	// that somebody has changed a service.
+	recheckEvery, recheckSpacing = 10 * time.Second, 20 * time.Millisecond
+	// mostAtOnce limits the clusters that are published at the same time. The others wait here, where
+	// that does not count as a timeout of the agent.
+	mostAtOnce = 16
 )
 
 // Publisher writes the routes of the ledger to one store while this node is the leader. Nothing
@@ -37,7 +44,8 @@ type Publisher struct {
 
 	Store Store
 	wake  async.Signal
-	agent atomic.Int32 // index of the agent that succeeded last
+	agent atomic.Int32  // index of the agent that succeeded last
+	slots chan struct{} // has one element for each cluster that is being published
 
 	mu    sync.Mutex
 	known map[string]*publication
@@ -49,17 +57,18 @@ type publication struct {
 
 	mu sync.Mutex
 	topology.Publication
-	held  topology.Document // the last document that was certainly in the store
-	dirty bool              // another tool changed the keys, or the result of a write is unknown
-	begun bool              // this leader has tried to publish it
-	lag   map[topology.Addr]topology.LagState
+	held      topology.Document // the last document that was certainly in the store
+	recheckAt time.Time
+	dirty     bool // another tool changed the keys, or the result of a write is unknown
+	begun     bool // this leader has tried to publish it
+	lag       map[topology.Addr]topology.LagState
 }
 
 // New returns the Publisher of a store.
 func New(ledger Ledger, agreed *async.Signals, caseOf func(cluster string) model.Input, store Store,
 	log *slog.Logger) *Publisher {
 	return &Publisher{ledger: ledger, agreed: agreed, inputOf: caseOf, began: time.Now(), log: log, Store: store,
-		known: map[string]*publication{}}
+		slots: make(chan struct{}, mostAtOnce), known: map[string]*publication{}}
 }
 
 // of returns the publication of a cluster.
@@ -88,9 +97,6 @@ func (p *Publisher) Run(ctx context.Context) {
 	changed, stop := p.agreed.Watch(async.Fleet)
 	defer stop()
 	async.Each(ctx, changed, names, func(ctx context.Context, name string) {
-		if p.Store.Services {
-			loops.Go(func() { p.keepRegistered(ctx, name) })
-		}
 		p.keep(ctx, name)
 		p.forgetElsewhere(-1, name)
 		p.mu.Lock()
@@ -109,8 +115,8 @@ func (p *Publisher) keep(ctx context.Context, cluster string) {
 	tick := time.NewTicker(publishEvery)
 	defer tick.Stop()
 	for {
-		if d, ok := p.Document(cluster); ok && p.of(cluster).due(d) && !p.shouldWait(ctx, d) {
-			_ = p.Publish(ctx, d) // the error is kept for the findings
+		if d, ok := p.Document(cluster); ok && p.of(cluster).due(d) {
+			p.publishInTurn(ctx, cluster)
 		}
 		select {
 		case <-ctx.Done():
@@ -119,6 +125,19 @@ func (p *Publisher) keep(ctx context.Context, cluster string) {
 		case <-woken:
 		case <-tick.C:
 		}
+	}
+}
+
+// publishInTurn waits for a free slot, and publishes the document of that moment.
+func (p *Publisher) publishInTurn(ctx context.Context, cluster string) {
+	select {
+	case p.slots <- struct{}{}:
+		defer func() { <-p.slots }()
+	case <-ctx.Done():
+		return
+	}
+	if d, ok := p.Document(cluster); ok && !p.shouldWait(ctx, d) {
+		_ = p.Publish(ctx, d) // the error is kept for the findings
 	}
 }
 
@@ -175,11 +194,11 @@ func (k *publication) lagOf(s *topology.Server, limit topology.Duration) topolog
 	return state
 }
 
-// due reports whether the document differs from the store in more than its time.
+// due reports whether the document may differ from the store in more than its time.
 func (k *publication) due(d topology.Document) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.dirty || !d.Same(k.held)
+	return k.dirty || !d.Same(k.held) || time.Now().After(k.recheckAt)
 }
 
 // Publish writes a document. It starts with the agent that succeeded last and tries the others if
@@ -195,6 +214,9 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
 	res, err := p.publishVia(ctx, d)
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if errors.Is(err, kv.ErrIncomplete) {
+		k.Epoch = d.Epoch
+	}
 	if err != nil {
 		k.dirty = true // it is unknown whether the write succeeded
 		if ctx.Err() != nil {
@@ -207,6 +229,8 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
 		return err
 	}
 	k.held, k.Epoch, k.Error = d, d.Epoch, ""
+	// The random part spreads the clusters over the interval.
+	k.recheckAt = time.Now().Add(recheckEvery + rand.N(recheckSpacing*time.Duration(1+len(p.ledger.State().Clusters))))
 	p.recordDrift(k, res.Drift)
 	if res.Changed {
 		p.log.Info("route published", "cluster", d.Cluster, "epoch", d.Epoch, "mode", d.Mode, "store", p.Store.Name,
@@ -215,20 +239,18 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
 	return nil
 }
 
-// publishVia tries one agent after the other. ErrStale and ErrConflict come from the store itself,
-// so another agent would not help.
+// publishVia tries one agent after the other.
 func (p *Publisher) publishVia(ctx context.Context, d topology.Document) (kv.Result, error) {
 	var errs []error
 	for _, n := range p.agentOrder() {
 		res, err := p.Store.Agents[n].Publish(ctx, d)
-		if err == nil {
-			if p.agent.Swap(int32(n)) != int32(n) {
-				p.forgetElsewhere(n, d.Cluster)
-			}
-			return res, nil
+		if err == nil || kv.IsFinal(err) {
+			p.agent.Store(int32(n))
+			p.forgetElsewhere(n, d.Cluster)
+			return res, err
 		}
 		errs = append(errs, err)
-		if ctx.Err() != nil || errors.Is(err, kv.ErrStale) || errors.Is(err, kv.ErrConflict) {
+		if ctx.Err() != nil {
 			break
 		}
 	}
@@ -296,65 +318,10 @@ func (p *Publisher) Show(ctx context.Context, d topology.Document) topology.Stor
 		s, err := p.Store.Agents[n].Show(ctx, d)
 		s.Store = p.Store.Name
 		if err == nil {
+			p.agent.Store(int32(n))
 			return s
 		}
 		errs = append(errs, err)
 	}
 	return topology.Stored{Store: p.Store.Name, Error: errors.Join(errs...).Error()}
-}
-
-// keepRegistered registers the servers of a cluster periodically, because their health expires.
-func (p *Publisher) keepRegistered(ctx context.Context, cluster string) {
-	tick := time.NewTicker(registerEvery)
-	defer tick.Stop()
-	for {
-		p.register(ctx, cluster)
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
-}
-
-func (p *Publisher) register(ctx context.Context, cluster string) {
-	if p.ledger.State().Observes(cluster) {
-		return
-	}
-	c := p.inputOf(cluster)
-	var services []consul.Service
-	for _, s := range c.Snapshot.Servers {
-		services = append(services, service(cluster, &s, c.Snapshot.Route))
-	}
-	for _, n := range p.agentOrder() {
-		err := p.Store.Agents[n].(Registry).Register(ctx, cluster, services)
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		p.log.Debug("services not registered", "cluster", cluster, "store", p.Store.Name, "error", err)
-	}
-}
-
-// serviceTTL is how long the health of a service is valid without an update.
-const (
-	serviceTTL    = 10 * time.Second
-	registerEvery = 2 * time.Second
-)
-
-// service describes a server for the store: `mysql-CLUSTER`, tagged with its role.
-func service(cluster string, server *topology.Server, route topology.Route) consul.Service {
-	s := consul.Service{Name: "mysql-" + cluster, Addr: server.Addr, Tags: []string{"replica"}, Health: consul.Passing,
-		TTL: serviceTTL}
-	if server.Addr == route.Writer {
-		s.Tags = []string{"primary"}
-	}
-	switch {
-	case server.Reach == topology.Down:
-		s.Health, s.Note = consul.Critical, "a majority of the sidecars cannot reach this server"
-	case !server.Fresh():
-		s.Health, s.Note = consul.Warning, "server status is unavailable"
-	case server.Addr != route.Writer && !route.Serves(server.Addr):
-		s.Health, s.Note = consul.Warning, "no reads are routed to this server"
-	}
-	return s
 }

@@ -92,9 +92,13 @@ func TestRoutesAndFencesArePublishedAtOnce(t *testing.T) {
 			t.Errorf("while fenced the store holds %+v", d)
 		}
 		_, writes := store.Document()
-		after(time.Minute)
+		after(recheckEvery)
 		if _, n := store.Document(); n != writes {
 			t.Errorf("a store in line was written %d times", n-writes)
+		}
+		after(recheckEvery) // names may have moved, and services may have changed
+		if _, n := store.Document(); n != writes+1 {
+			t.Errorf("it was checked %d times", n-writes)
 		}
 	})
 }
@@ -198,17 +202,20 @@ func TestADeposedLeaderIsStoppedByTheStoresEpoch(t *testing.T) {
 	})
 }
 
-func TestServicesAreRegisteredOnlyIfConfigured(t *testing.T) {
-	store := fake.NewStore()
-	runPublisher(t, []*fake.Store{store}, func(f testLedger, p *Publisher, after func(time.Duration)) {
+// An agent would report the writes of another one as changes by a stranger.
+func TestOnlyTheAgentInUseRemembersACluster(t *testing.T) {
+	first, second := fake.NewStore(), fake.NewStore()
+	runPublisher(t, []*fake.Store{first, second}, func(f testLedger, p *Publisher, after func(time.Duration)) {
 		f.routed(t)
-		after(2 * registerEvery)
-		if store.Known != nil {
-			t.Errorf("registered %v", store.Known)
-		}
-		p.register(t.Context(), "main")
-		if len(store.Known) != 2 || store.Known[0].Tags[0] != "primary" {
-			t.Errorf("registered %+v", store.Known)
+		after(0)
+		d, _ := p.Document("main")
+		other := d
+		other.Cluster = "other"
+		_ = p.Publish(t.Context(), other)
+		first.Set(true)
+		_, _ = p.Publish(t.Context(), d), p.Publish(t.Context(), other)
+		if len(first.Remembered) != 0 || len(second.Remembered) != 2 {
+			t.Errorf("the first agent remembers %v, the second %v", first.Remembered, second.Remembered)
 		}
 	})
 }

@@ -19,12 +19,13 @@ type Store struct {
 	Asked  int
 	Held   map[string]topology.Document
 	writes int
-	Known  []consul.Service
-	Drift  chan []topology.Change
+	// Remembered has the clusters that were published, and not forgotten since.
+	Remembered map[string]bool
+	Drift      chan []topology.Change
 }
 
 func NewStore() *Store {
-	return &Store{Held: map[string]topology.Document{}}
+	return &Store{Held: map[string]topology.Document{}, Remembered: map[string]bool{}}
 }
 
 func (s *Store) Publish(_ context.Context, d topology.Document) (kv.Result, error) {
@@ -41,7 +42,7 @@ func (s *Store) Publish(_ context.Context, d topology.Document) (kv.Result, erro
 		return kv.Result{}, fmt.Errorf("consul east: publish: %w", kv.ErrStale)
 	}
 	s.writes++
-	s.Held[d.Cluster] = d
+	s.Held[d.Cluster], s.Remembered[d.Cluster] = d, true
 	return kv.Result{Changed: true}, nil
 }
 
@@ -72,17 +73,11 @@ func (s *Store) Watch(ctx context.Context, notice func([]topology.Change, error)
 	}
 }
 
-func (s *Store) Register(_ context.Context, _ string, services []consul.Service) error {
+func (s *Store) Forget(cluster string) {
 	s.Mu.Lock()
 	defer s.Mu.Unlock()
-	if s.Down {
-		return consul.ErrUnreachable
-	}
-	s.Known = services
-	return nil
+	delete(s.Remembered, cluster)
 }
-
-func (s *Store) Forget(string) {}
 
 func (s *Store) Close() {}
 

@@ -71,6 +71,9 @@ type Options struct {
 	// HAProxy adds a Consul and, on each node, an HAProxy whose configuration the
 	// sidecar renders from it.
 	HAProxy bool
+	// ConsulOnEachNode adds a Consul with one server on each node. Each sidecar knows only its own, and
+	// publishes services.
+	ConsulOnEachNode bool
 	// Hosts puts each node (a sidecar and its proxy) and each server on a host of its own,
 	// of one network that can be cut.
 	Hosts bool
@@ -102,6 +105,7 @@ type Fleet struct {
 	SecretFile string
 	Binary     string
 	Consul     *lab.Consul    // nil without HAProxy
+	Consuls    []*lab.Consul  // one a node, with ConsulOnEachNode
 	HAProxys   []*lab.HAProxy // one a node
 	Network    *lab.Network   // nil without hosts
 	Nodes      []*lab.Host    // of the sidecars, nil where they run on the machine itself
@@ -155,6 +159,11 @@ func Start(ctx context.Context, l *lab.Lab, opts Options) (*Fleet, error) {
 	}
 	if opts.HAProxy {
 		if err := f.startConsul(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if opts.ConsulOnEachNode {
+		if err := f.startConsuls(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -44,6 +44,9 @@ func (f *Fleet) startConsul(ctx context.Context) error {
 
 // outside is the part of a node's configuration that is about Consul and HAProxy.
 func (f *Fleet) outside(i int) string {
+	if f.Consuls != nil {
+		return fmt.Sprintf("consul: [{name: lab, addresses: [%q], services: true}]\n", f.Consuls[i].Addr)
+	}
 	if f.Consul == nil {
 		return ""
 	}

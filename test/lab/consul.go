@@ -34,6 +34,12 @@ type ConsulOptions struct {
 	Persistent bool
 	// ACL turns access control on, denying by default; Consul.Token may do everything.
 	ACL bool
+	// DNS turns the DNS interface on, for Consul.Resolve.
+	DNS bool
+	// Join are servers of the Consul to which this agent belongs. It is a client unless Persistent.
+	Join []*Consul
+
+	servers int // how many servers this agent's Consul has, if it is one of several
 }
 
 // Consul is a Consul agent. The methods of Process end, freeze and start it.
@@ -45,6 +51,8 @@ type Consul struct {
 	Token string
 	// Release is its version: 1008 for 1.8.
 	Release int
+
+	dns, gossip string // addresses
 }
 
 // ErrNoConsul means that Consul is not installed and could not be downloaded or built.
@@ -144,13 +152,17 @@ func (l *Lab) newConsul(opts ConsulOptions, release int) (*Consul, error) {
 	if release >= 1014 {
 		ports["grpc_tls"] = -1
 	}
-	for _, name := range []string{"http", "serf_lan", "server"} {
+	used := []string{"http", "serf_lan", "server"}
+	if opts.DNS {
+		used = append(used, "dns")
+	}
+	for _, name := range used {
 		ports[name], err = l.Port()
 		if err != nil {
 			return nil, err
 		}
 	}
-	c.Addr = loopback(ports["http"])
+	c.Addr, c.dns, c.gossip = loopback(ports["http"]), loopback(ports["dns"]), loopback(ports["serf_lan"])
 	config := map[string]any{
 		"node_name": opts.Name, "datacenter": orDefault(opts.Datacenter, "dc1"), "bind_addr": "127.0.0.1",
 		"client_addr": "127.0.0.1", "ports": ports,
@@ -172,10 +184,16 @@ func (l *Lab) newConsul(opts ConsulOptions, release int) (*Consul, error) {
 	file := filepath.Join(dir, "consul.json")
 	run := ProcessOptions{Name: opts.Name, Path: opts.Binary, Args: []string{"agent", "-config-file", file},
 		Ready: c.ready, dir: dir}
-	if opts.Persistent {
-		config["data_dir"], config["server"], config["bootstrap_expect"] = filepath.Join(dir, "data"), true, 1
+	for _, other := range opts.Join {
+		run.Args = append(run.Args, "-retry-join", other.gossip, "-retry-interval", "1s")
+	}
+	switch {
+	case opts.Persistent:
+		config["data_dir"], config["server"], config["bootstrap_expect"] = filepath.Join(dir, "data"), true, max(1, opts.servers)
 		config["performance"] = map[string]int{"raft_multiplier": 1}
-	} else {
+	case len(opts.Join) > 0:
+		config["data_dir"] = filepath.Join(dir, "data")
+	default:
 		run.Args = append(run.Args, "-dev")
 	}
 	text, err := json.Marshal(config)

@@ -116,7 +116,7 @@ const (
 	AccountsRemain = "Remora's accounts and the `remora` database remain on the servers. Replicas stay " +
 		"read-only and keep the replication account and the heartbeat period that Remora configured."
 	KeysRemain = "Remora will stop updating this cluster's keys in KV stores such as Consul. It will " +
-		"not delete the existing keys or the generated files."
+		"not delete the existing keys, services or generated files."
 	PodsGetNoServers = "New proxy pods will get no servers for this cluster, but will become ready. THEIR " +
 		"CLIENTS WILL GET ERRORS. Move the applications to other proxies first, or use `remora pause` instead."
 	RestartedUnsynced = "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +

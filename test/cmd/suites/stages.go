@@ -167,8 +167,12 @@ func longStages(unit []string, seed uint64) []stage {
 		{name: "zookeeper", about: "failovers that are published in ZooKeeper", server: "mariadb",
 			command: "scripts/deps zookeeper && REMORA_ZOOKEEPER=/usr/share/java/zookeeper.jar " +
 				"go test -count 1 -run WithoutProxySQL ./test/fleet"},
-		{name: "current-consul", about: "the adapter on a current release of Consul, which it builds",
-			command: "consul=$(scripts/consul current) && CONSUL_BIN=$consul go test -count 1 ./kv/consul"},
+		{name: "current-consul", about: "the adapters and a failover on a current release of Consul, which it builds",
+			server: "mariadb", command: "consul=$(scripts/consul current) && export CONSUL_BIN=$consul && " +
+				"go test -count 1 ./kv/consul ./templates && go test -count 1 -run DiesWithItsAgent ./test/fleet"},
+		{name: "current-haproxy", about: "the templates and a failover on the newest HAProxy of Debian", server: "mariadb",
+			command: "haproxy=$(scripts/haproxy experimental) && PATH=${haproxy%/*}:$PATH && " +
+				"go test -count 1 ./templates && go test -count 1 -run TestHAProxyFollowsAFailover ./test/fleet"},
 		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}
