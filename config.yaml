@@ -295,11 +295,11 @@ consul: # Example
     addresses: [127.0.0.1:8500, 10.0.0.12:8500] # Required
     # The keys are in this folder. The default is that of orchestrator.
     prefix: mysql/master
-    # Remora writes to this data center. By default it is that of the agent.
+    # Remora and its templates use this data center. By default it is that of the agent.
     datacenter: ""
-    # Remora writes to this namespace of Consul Enterprise.
+    # Remora and its templates use this namespace of Consul Enterprise.
     namespace: ""
-    # Remora writes to this partition of Consul Enterprise.
+    # Remora and its templates use this partition of Consul Enterprise.
     partition: ""
     # Remora sends this ACL token. By default it is anonymous.
     token: {env: REMORA_CONSUL_TOKEN} # Example
@@ -319,8 +319,8 @@ consul: # Example
     timeout: 2s
     # One blocking query lasts this long. Remora notices a frozen Consul after wait + timeout.
     wait: 10s
-    # With `true`, Remora registers the servers as the service mysql-CLUSTER, with the tag primary
-    # or replica.
+    # With `true`, Remora publishes each route as the service mysql-CLUSTER, with the tags primary
+    # and replica. See docs/optional/consul.md#services-and-dns.
     services: false
 
 # These ZooKeeper ensembles get the same keys. By default there is none. See

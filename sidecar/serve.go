@@ -320,7 +320,7 @@ func peerTransport(fleet *access.Fleet) *http.Transport {
 }
 
 func dialPeer(ctx context.Context, _, address string) (net.Conn, error) {
-	return dial.TCP(ctx, &net.Dialer{Timeout: 5 * time.Second}, address)
+	return dial.Follow(ctx, &net.Dialer{Timeout: 5 * time.Second}, address)
 }
 
 func (p *Ports) allAgents() (list []publish.Agent) {

@@ -102,8 +102,8 @@ var rules = []rule{
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
 	{pkg: "cli/importer", imports: model + "internal/textfile failover/explain/diagnosis cli/setup sidecar/config",
 		tests: "test/fakeserver gopkg.in/yaml.v3"},
-	{pkg: "kv", imports: "failover/model/topology"},
-	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async doctor kv " +
+	{pkg: "kv", imports: "failover/model/topology internal/dial"},
+	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async internal/dial doctor kv " +
 		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
 	{pkg: "httpapi/orchestrator", imports: model + "api failover/assess failover/replication/moves internal/async"},
 	{pkg: "cli/tables", imports: model + "api api/event modernc.org/libc modernc.org/sqlite"},
@@ -130,7 +130,7 @@ var rules = []rule{
 	{
 		pkg: "mysql/binlog",
 		imports: "failover/model/reason failover/model/gtid mysql/login mysql/sqltext github.com/go-mysql-org/go-mysql " +
-			"github.com/klauspost/compress github.com/DataDog/go-sqllexer",
+			"internal/dial github.com/klauspost/compress github.com/DataDog/go-sqllexer",
 		tests: "test/fakeserver",
 	},
 	{
@@ -141,7 +141,7 @@ var rules = []rule{
 	},
 	{pkg: "httpapi/peer", imports: "api api/diagnostics failover/model/topology doctor raft/ledger"},
 	{pkg: "internal/process"},
-	{pkg: "internal/consulhttp", imports: "internal/pemfile"},
+	{pkg: "internal/consulhttp", imports: "internal/dial internal/pemfile"},
 	{pkg: "test/model"},
 	{pkg: "httpapi/report", imports: model + "api/event"},
 	{
@@ -157,7 +157,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "templates",
-		imports: "internal/textfile " +
+		imports: "internal/textfile internal/dial " +
 			"failover/model/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
 		tests: "test/fakeserver test/lab",
 	},
@@ -186,13 +186,13 @@ var rules = []rule{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
 			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
-			"internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
+			"internal/consulhttp internal/host kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 		tests: "test/fakeserver",
 	},
 	{
 		pkg:     "sidecar/events",
-		imports: model + "internal/pemfile api/event internal/async raft/ledger internal/metric",
+		imports: model + "internal/dial internal/pemfile api/event internal/async raft/ledger internal/metric",
 		tests:   "test/fake test/fakeserver",
 	},
 	{
@@ -265,7 +265,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "sidecar/publish",
-		imports: model + "internal/async doctor kv kv/consul raft/ledger internal/metric " +
+		imports: model + "internal/async doctor kv raft/ledger internal/metric " +
 			"sidecar/config sidecar/lease templates",
 		tests: "test/fake",
 	},
