@@ -16,8 +16,9 @@ template {
   perms       = "0644"
   error_fatal = false
   # The file is in place already when this fails: unlike `remora kv render`, consul-template cannot check it before.
+  # Do not use `systemctl reload`, which HAProxy ignores during another reload. The script needs socat and haproxy.conf.
   exec {
-    command = ["/bin/sh", "-c", "haproxy -c -f /etc/haproxy/haproxy.cfg && systemctl reload haproxy || true"]
-    timeout = "20s"
+    command = ["/bin/sh", "-c", "haproxy -c -f /etc/haproxy/haproxy.cfg && /usr/share/remora/tools/reload-haproxy /run/haproxy-master.sock || true"]
+    timeout = "60s"
   }
 }

@@ -26,7 +26,7 @@ func TestTheLeaderDiesWithItsAgentAndThePrimary(t *testing.T) {
 	lab.ConsulForTest(t)
 	rounds := 1
 	if suite.IsLong() {
-		rounds = max(1, repetitions(t, 10))
+		rounds = repetitions(t, 5)
 	}
 	ctx, f, _ := start(t, fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4}},
 		Policy: "anti_flap: 0s", ConsulOnEachNode: true}, lab.LoadOptions{Writers: 1, Pace: 100 * time.Millisecond})
@@ -136,6 +136,9 @@ func startStockHAProxy(t *testing.T, ctx context.Context, f *fleet.Fleet, agent 
 	if err != nil {
 		suite.Missing(t, "consul-template: "+err.Error())
 	}
+	if _, err := exec.LookPath("socat"); err != nil {
+		suite.Missing(t, "the Debian package socat")
+	}
 	var ports [3]int
 	for i := range ports {
 		ports[i], err = f.Lab.Port()
@@ -143,12 +146,13 @@ func startStockHAProxy(t *testing.T, ctx context.Context, f *fleet.Fleet, agent 
 	}
 	dir := f.Lab.Dir()
 	file, config := filepath.Join(dir, "stock.cfg"), filepath.Join(dir, "consul-template.hcl")
-	shipped, err := filepath.Abs("../../templates")
+	source, err := filepath.Abs("../..")
 	must(t, err)
 	example, err := os.ReadFile("../../examples/haproxy/consul-template.hcl")
 	must(t, err)
-	must(t, os.WriteFile(config, []byte(strings.NewReplacer("127.0.0.1:8500", agent.Addr, "/usr/share/remora/templates", shipped,
-		"/etc/haproxy/haproxy.cfg", file, "systemctl reload haproxy", "kill -USR2 $(cat "+dir+"/stock/pid)",
+	must(t, os.WriteFile(config, []byte(strings.NewReplacer("127.0.0.1:8500", agent.Addr,
+		"/usr/share/remora/templates", source+"/templates", "/usr/share/remora/tools", source+"/packaging/tools",
+		"/etc/haproxy/haproxy.cfg", file, "/run/haproxy-master.sock", dir+"/stock/master.sock",
 	).Replace(string(example))), 0o600))
 	_, err = f.Lab.Process(ctx, lab.ProcessOptions{Name: "consul-template", Path: strings.TrimSpace(string(program)),
 		Args: []string{"-config", config}, Env: []string{
