@@ -3,6 +3,7 @@ package templates_test
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -65,4 +66,29 @@ func stats(t *testing.T, socket string) {
 			c.Close()
 		}
 	}()
+}
+
+// From HAProxy 3.1 on, the master lists a new worker before that accepts commands.
+func TestSwitchWaitsForAStartingWorker(t *testing.T) {
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	must(t, err)
+	defer l.Close()
+	go func() {
+		for refusals := 3; ; {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			answer := "# be_name srv_name srv_addr srv_port srv_admin_state\nmain_writer writer 10.0.0.1 3306 0\n"
+			if command, _ := io.ReadAll(c); string(command) == "show proc\n" {
+				answer = "#<PID> <type>\n# workers\n7 worker\n"
+			} else if refusals--; refusals >= 0 {
+				answer = "Can't find the target PID matching the prefix '@!7'\n"
+			}
+			_, _ = io.WriteString(c, answer)
+			_ = c.Close()
+		}
+	}()
+	must(t, templates.Switch(t.Context(), socket, templates.Assignment{Cluster: "main", Writer: "10.0.0.1:3306"}))
 }

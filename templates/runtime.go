@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/dial"
 )
 
@@ -27,6 +28,10 @@ var (
 	// ErrNotSwitched: HAProxy accepted all commands, but does not show the wanted state.
 	ErrNotSwitched = errors.New("HAProxy has not moved all traffic to the new primary")
 )
+
+// errStarting means that the master lists a worker, but passes no commands to it. From HAProxy 3.1
+// on, a worker starts before it reads the file.
+var errStarting = errors.New("the worker is not ready")
 
 const (
 	answerLimit        = 16 << 20 // maximum size of an answer, in bytes
@@ -59,6 +64,15 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 	if err := s.resolveWriter(ctx, writer); err != nil {
 		return fmt.Errorf("cannot point HAProxy to writer %q in cluster %s: %w", writer, cluster, err)
 	}
+	for {
+		if err := s.switchWorkers(ctx, a); !errors.Is(err, errStarting) || !async.Sleep(ctx, workerPoll) {
+			return err
+		}
+	}
+}
+
+// switchWorkers is one attempt of Switch.
+func (s *haproxy) switchWorkers(ctx context.Context, a Assignment) error {
 	workers, old, err := s.workers(ctx)
 	if err != nil {
 		return fmt.Errorf("switch HAProxy: %w", err)
@@ -75,7 +89,7 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 		errs = append(errs, s.endOldSessions(ctx, w))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("cannot update HAProxy for cluster %s (writer: %s): %w", cluster, cmp.Or(writer, "none"), err)
+		return fmt.Errorf("cannot update HAProxy for cluster %s (writer: %s): %w", a.Cluster, cmp.Or(a.Writer, "none"), err)
 	}
 	return nil
 }
@@ -146,15 +160,16 @@ func (s *haproxy) workers(ctx context.Context) (now, old []string, err error) {
 	return now, old, nil
 }
 
-// generation returns a text that identifies the present workers. It changes with each reload.
+// generation returns a text that identifies the present workers. It changes with each reload. It
+// also returns an error if they do not accept commands yet.
 func (s *haproxy) generation(ctx context.Context) (string, error) {
 	now, _, err := s.workers(ctx)
-	if err != nil || now[0] != "" {
-		return strings.Join(now, ""), err
-	}
-	answer, err := s.ask(ctx, "show info")
 	if err != nil {
 		return "", err
+	}
+	answer, err := s.ask(ctx, now[0]+"show info")
+	if err != nil || now[0] != "" {
+		return strings.Join(now, ""), err
 	}
 	for line := range strings.Lines(answer) {
 		if pid, ok := strings.CutPrefix(line, "Pid: "); ok {
@@ -345,6 +360,9 @@ func (s *haproxy) ask(ctx context.Context, line string) (string, error) {
 	answer, err := io.ReadAll(io.LimitReader(conn, answerLimit))
 	if err != nil {
 		return fail(err)
+	}
+	if strings.HasPrefix(string(answer), "Can't find the target PID") {
+		return fail(errStarting)
 	}
 	return string(answer), nil
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -60,11 +61,11 @@ func (l *Lab) HAProxy(ctx context.Context, opts HAProxyOptions) (*HAProxy, error
 var workerLine = regexp.MustCompile(`(?m)^([0-9]+) +worker `)
 
 func (h *HAProxy) ready(ctx context.Context) (bool, string) {
-	answer, err := h.Ask(ctx, "show proc")
+	answer, err := h.Ask(ctx, "@1 show info") // from 3.1 on, the master lists a worker before it is ready
 	if err != nil {
 		return false, err.Error()
 	}
-	return workerLine.MatchString(answer), answer
+	return strings.Contains(answer, "Pid: "), answer
 }
 
 // Ask sends one command to the master socket. It has its own time limit.
