@@ -328,6 +328,7 @@ func routedThenHeld(t *testing.T, b *bench) (h *held, r topology.Route, open fun
 	b.apply(t, r)
 	// The statement that is held must be the read of the servers, and not one of the statistics.
 	b.admin.experience.at, b.admin.experience.usersAt = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
+	b.admin.forwardingChecked = time.Now().Add(time.Hour)
 	return h, r, h.shut(t)
 }
 

@@ -34,7 +34,8 @@ func (r *Runner) followNames(ctx context.Context) bool {
 		}
 		before, wasInFile := r.addresses[host]
 		isLost := slices.ContainsFunc(before, func(ip string) bool { return !slices.Contains(now, ip) })
-		if known[host] = now; isLost || (wasInFile && before == nil) {
+		known[host] = now
+		if isLost || (wasInFile && before == nil) {
 			moved = host
 		}
 	}

@@ -119,7 +119,8 @@ func (s *haproxy) resolveWriter(ctx context.Context, writer string) error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return fmt.Errorf("port %q", port)
 	}
-	if s.others, err = dial.Lookup(ctx, host); err != nil {
+	s.others, err = dial.Lookup(ctx, host)
+	if err != nil {
 		return err
 	}
 	host = s.others[0]

@@ -40,14 +40,14 @@ func (i instance) String() string {
 
 // catalog is the service of one cluster.
 type catalog struct {
-	// node is a node without an agent. So no agent changes its services, and no check lets them expire.
+	// node has no agent that could change its services, and no check that lets them expire.
 	node, service string
 	instances     map[string]instance // on that node, by ID
 	// onAgents are the registrations of earlier releases.
 	onAgents []*api.CatalogService
 }
 
-// catalogOf returns a catalog without instances. Each prefix has its own epochs, and so its own node.
+// catalogOf returns a catalog without instances. Each prefix has its own epochs and node.
 func (c Config) catalogOf(cluster string) catalog {
 	node := "remora-cluster-" + cluster
 	if c.prefix() != DefaultPrefix {
@@ -132,7 +132,7 @@ func (c catalog) changes(cluster string, want map[string]instance) (list []topol
 	return list
 }
 
-// catalogOps returns the operations that leave exactly the wanted instances; nil if nothing differs.
+// catalogOps returns the operations that leave exactly the wanted instances.
 func (c Config) catalogOps(have catalog, want map[string]instance) (ops api.TxnOps) {
 	add := func(verb api.ServiceOp, node, id string, i instance) {
 		ops = append(ops, &api.TxnOp{Service: &api.ServiceTxnOp{Verb: verb, Node: node, Service: api.AgentService{
@@ -157,8 +157,8 @@ func (c Config) catalogOps(have catalog, want map[string]instance) (ops api.TxnO
 	return ops
 }
 
-// leaveAgent removes the registrations of earlier releases from this Publisher's agent. Other agents
-// remove theirs ten minutes after the check has expired.
+// leaveAgent removes the registrations of earlier releases from this Publisher's agent. Other
+// agents remove theirs ten minutes after the check has expired.
 func (p *Publisher) leaveAgent(ctx context.Context, have catalog) {
 	for _, s := range have.onAgents {
 		_ = p.client.Agent().ServiceDeregisterOpts(s.ServiceID, (&api.QueryOptions{}).WithContext(ctx))

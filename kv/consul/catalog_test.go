@@ -50,7 +50,8 @@ func TestDNSFollowsTheNewestRoute(t *testing.T) {
 		for i := range servers {
 			if random.IntN(4) > 0 {
 				reader := topology.Reader{Addr: server(i), Weight: random.IntN(3) * 100_000, Leaving: random.IntN(4) == 0}
-				if r.Readers = append(r.Readers, reader); !reader.Leaving {
+				r.Readers = append(r.Readers, reader)
+				if !reader.Leaving {
 					nextReaders = append(nextReaders, string(reader.Addr))
 				}
 			}

@@ -138,7 +138,8 @@ func TestNothingComesFromTheEnvironment(t *testing.T) {
 	t.Setenv("CONSUL_NAMESPACE", "leaked")
 	t.Setenv("CONSUL_PARTITION", "leaked")
 	t.Setenv("CONSUL_CACERT", "/leaked")
-	for _, cfg := range []Config{{}, {Token: "mine", Options: consulhttp.Options{Namespace: "team", Partition: "p1", Datacenter: "dc2"}}} {
+	for _, cfg := range []Config{{},
+		{Token: "mine", Options: consulhttp.Options{Namespace: "team", Partition: "p1", Datacenter: "dc2"}}} {
 		var seen []string
 		cfg.Address = answer(t, func(w http.ResponseWriter, r *http.Request) {
 			q := r.URL.Query()

@@ -48,7 +48,8 @@ func TestConnectionsToAnAgentAreLimited(t *testing.T) {
 	p := publisher(t, Config{Options: consulhttp.Options{Timeout: time.Minute},
 		Address: answer(t, func(w http.ResponseWriter, r *http.Request) {
 			mu.Lock()
-			if clients[r.RemoteAddr] = true; len(clients) == consulhttp.MaxConnections {
+			clients[r.RemoteAddr] = true
+			if len(clients) == consulhttp.MaxConnections {
 				isFull()
 			}
 			mu.Unlock()

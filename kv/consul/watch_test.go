@@ -13,10 +13,11 @@ import (
 // lister starts a Consul without keys. Each of its answers has the index that `asked` returns.
 func lister(t *testing.T, asked func(index string) (next string)) *Publisher {
 	t.Helper()
-	return publisher(t, Config{Options: consulhttp.Options{Wait: time.Second}, Address: answer(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Consul-Index", asked(r.URL.Query().Get("index")))
-		w.WriteHeader(http.StatusNotFound)
-	})})
+	return publisher(t, Config{Options: consulhttp.Options{Wait: time.Second},
+		Address: answer(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("X-Consul-Index", asked(r.URL.Query().Get("index")))
+			w.WriteHeader(http.StatusNotFound)
+		})})
 }
 
 // A decreasing index means that there is another store. Watch then reads it at once.

@@ -128,8 +128,8 @@ func watchPrimaries(ctx context.Context, agent *lab.Consul) (changes []dnsAnswer
 	return changes
 }
 
-// startStockHAProxy starts consul-template with the example, and HAProxy. It returns the address for
-// writes.
+// startStockHAProxy starts consul-template with the example, and HAProxy. It returns the address
+// for writes.
 func startStockHAProxy(t *testing.T, ctx context.Context, f *fleet.Fleet, agent *lab.Consul) string {
 	t.Helper()
 	program, err := exec.CommandContext(ctx, "../../scripts/consul-template").Output()

@@ -71,8 +71,8 @@ type Options struct {
 	// HAProxy adds a Consul and, on each node, an HAProxy whose configuration the
 	// sidecar renders from it.
 	HAProxy bool
-	// ConsulOnEachNode adds a Consul with one server on each node. Each sidecar knows only its own, and
-	// publishes services.
+	// ConsulOnEachNode adds a Consul with one server on each node. Each sidecar knows only its own,
+	// and publishes services.
 	ConsulOnEachNode bool
 	// Hosts puts each node (a sidecar and its proxy) and each server on a host of its own,
 	// of one network that can be cut.

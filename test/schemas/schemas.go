@@ -62,7 +62,7 @@ func Files() (map[string][]byte, error) {
 // prefixes make the names of types unique that several packages use.
 var prefixes = map[string]string{"advice": "Advice", "diagnostics": "Doctor", "topology": "Topology",
 	"policy": "Policy", "event": "Remora",
-	"access": "Access", "consul": "Consul"}
+	"access": "Access", "consul": "Consul", "consulhttp": "Consul"}
 
 func reflector(comments map[string]string) *jsonschema.Reflector {
 	named := map[string]reflect.Type{}
