@@ -229,8 +229,8 @@ func (p *Publisher) Publish(ctx context.Context, d topology.Document) error {
 		return err
 	}
 	k.held, k.Epoch, k.Error = d, d.Epoch, ""
-	// The random part spreads the clusters over the interval.
-	k.recheckAt = time.Now().Add(recheckEvery + rand.N(recheckSpacing*time.Duration(1+len(p.ledger.State().Clusters))))
+	spread := recheckSpacing * time.Duration(1+len(p.ledger.State().Clusters))
+	k.recheckAt = time.Now().Add(recheckEvery + rand.N(spread)) //nolint:gosec // it only spreads the load
 	p.recordDrift(k, res.Drift)
 	if res.Changed {
 		p.log.Info("route published", "cluster", d.Cluster, "epoch", d.Epoch, "mode", d.Mode, "store", p.Store.Name,
