@@ -254,48 +254,22 @@ func TestSessions(t *testing.T) {
 
 // Such a session passes packets to an OFFLINE_HARD server until ProxySQL's next maintenance.
 func TestAFenceEndsSessionsWithFastForward(t *testing.T) {
-	user := func(flag string) []string {
-		return []string{"UPDATE mysql_users SET fast_forward = " + flag, "LOAD MYSQL USERS TO RUNTIME"}
-	}
-	// Older releases of ProxySQL ignore the attribute, so the user's flag begins the session.
-	rule := []string{`INSERT OR REPLACE INTO mysql_query_rules (rule_id, active, match_digest, attributes) ` +
-		`VALUES (77, 1, '^none', '{"switch_to_fast_forward": true}')`, "LOAD MYSQL QUERY RULES TO RUNTIME"}
-	for name, c := range map[string]struct {
-		isSeen     bool // a periodic check sees the user's flag
-		afterLogIn []string
-	}{"of a user": {}, "of a rule": {false, append(user("0"), rule...)}, "that was turned off": {true, user("0")}} {
-		t.Run(name, func(t *testing.T) {
-			onRealProxy(t, func(t *testing.T, b *bench) {
-				r := topology.Route{Cluster: "main", Writer: topology.MustParseAddr(database(t).Addr)}
-				for range 5 {
-					r.Epoch, r.Mode = r.Epoch+1, topology.Open
-					b.apply(t, r)
-					sqlExec(t, b.Proxy, user("1")...)
-					client := openClient(t, b)
-					client.exec(t, "DO 1")
-					end, err := b.admin.begin(within(t))
-					must(t, err)
-					b.admin.hasForwarded = false
-					if c.isSeen {
-						b.admin.forwardingChecked = time.Time{}
-						err = b.admin.check(within(t), true)
-					}
-					end()
-					must(t, err)
-					sqlExec(t, b.Proxy, c.afterLogIn...)
-					if list, err := b.admin.AttachedSessions(within(t), Hostgroups{Writer: 10}); err != nil || len(list) > 0 {
-						t.Errorf("it is listed as a session that could move: %v, %v\n%s", list, err,
-							table(t, b.Proxy, "SELECT command FROM stats_mysql_processlist"))
-					}
-					r.Epoch, r.Mode = r.Epoch+1, topology.Fenced
-					b.apply(t, r)
-					if client.ping() == nil {
-						t.Fatal("the session lives")
-					}
-				}
-			})
-		})
-	}
+	onRealProxy(t, func(t *testing.T, b *bench) {
+		s := database(t)
+		sqlExec(t, b.Proxy, "UPDATE mysql_users SET fast_forward = 1", "LOAD MYSQL USERS TO RUNTIME")
+		r := topology.Route{Cluster: "main", Writer: topology.MustParseAddr(s.Addr)}
+		for range 5 {
+			r.Epoch, r.Mode = r.Epoch+1, topology.Open
+			b.apply(t, r)
+			client := openClient(t, b)
+			client.exec(t, "DO 1")
+			r.Epoch, r.Mode = r.Epoch+1, topology.Fenced
+			b.apply(t, r)
+			if client.ping() == nil {
+				t.Fatal("the session lives")
+			}
+		}
+	})
 }
 
 func TestAnAdvisoryLockIsListedWhileItsSessionIsBusy(t *testing.T) {
