@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/dial"
 )
 
 // The errors of Switch; test with errors.Is.
@@ -26,6 +28,10 @@ var (
 	// ErrNotSwitched: HAProxy accepted all commands, but does not show the wanted state.
 	ErrNotSwitched = errors.New("HAProxy has not moved all traffic to the new primary")
 )
+
+// errStarting means that the master lists a worker, but passes no commands to it. From HAProxy 3.1
+// on, a worker starts before it reads the file.
+var errStarting = errors.New("the worker is not ready")
 
 const (
 	answerLimit        = 16 << 20 // maximum size of an answer, in bytes
@@ -58,6 +64,15 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 	if err := s.resolveWriter(ctx, writer); err != nil {
 		return fmt.Errorf("cannot point HAProxy to writer %q in cluster %s: %w", writer, cluster, err)
 	}
+	for {
+		if err := s.switchWorkers(ctx, a); !errors.Is(err, errStarting) || !async.Sleep(ctx, workerPoll) {
+			return err
+		}
+	}
+}
+
+// switchWorkers is one attempt of Switch.
+func (s *haproxy) switchWorkers(ctx context.Context, a Assignment) error {
 	workers, old, err := s.workers(ctx)
 	if err != nil {
 		return fmt.Errorf("switch HAProxy: %w", err)
@@ -74,7 +89,7 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 		errs = append(errs, s.endOldSessions(ctx, w))
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("cannot update HAProxy for cluster %s (writer: %s): %w", cluster, cmp.Or(writer, "none"), err)
+		return fmt.Errorf("cannot update HAProxy for cluster %s (writer: %s): %w", a.Cluster, cmp.Or(a.Writer, "none"), err)
 	}
 	return nil
 }
@@ -82,7 +97,8 @@ func Switch(ctx context.Context, socket string, a Assignment) error {
 // haproxy contains the data of one switch.
 type haproxy struct {
 	socket, backend, server string
-	ip, port                string // address of the writer; empty: no writer
+	ip, port                string   // address of the writer; empty: no writer
+	others                  []string // all addresses of its name; a name server may change their order
 }
 
 // serverState is a server in the output of `show servers state`.
@@ -103,13 +119,11 @@ func (s *haproxy) resolveWriter(ctx context.Context, writer string) error {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return fmt.Errorf("port %q", port)
 	}
-	if net.ParseIP(host) == nil {
-		addrs, err := net.DefaultResolver.LookupHost(ctx, host)
-		if err != nil {
-			return err
-		}
-		host = addrs[0]
+	s.others, err = dial.Lookup(ctx, host)
+	if err != nil {
+		return err
 	}
+	host = s.others[0]
 	ip := net.ParseIP(host)
 	if ip == nil { // an address with a zone, such as fe80::1%eth0
 		return fmt.Errorf("HAProxy does not support the address %q", host)
@@ -147,15 +161,16 @@ func (s *haproxy) workers(ctx context.Context) (now, old []string, err error) {
 	return now, old, nil
 }
 
-// generation returns a text that identifies the present workers. It changes with each reload.
+// generation returns a text that identifies the present workers. It changes with each reload. It
+// also returns an error if they do not accept commands yet.
 func (s *haproxy) generation(ctx context.Context) (string, error) {
 	now, _, err := s.workers(ctx)
-	if err != nil || now[0] != "" {
-		return strings.Join(now, ""), err
-	}
-	answer, err := s.ask(ctx, "show info")
 	if err != nil {
 		return "", err
+	}
+	answer, err := s.ask(ctx, now[0]+"show info")
+	if err != nil || now[0] != "" {
+		return strings.Join(now, ""), err
 	}
 	for line := range strings.Lines(answer) {
 		if pid, ok := strings.CutPrefix(line, "Pid: "); ok {
@@ -270,7 +285,7 @@ func (s *haproxy) sessions(answer string) []string {
 }
 
 func (s *haproxy) at(have serverState) bool {
-	return s.ip != "" && have.ip == s.ip && have.port == s.port
+	return s.ip != "" && (have.ip == s.ip || slices.Contains(s.others, have.ip)) && have.port == s.port
 }
 
 // close sets the server to maintenance and ends its sessions, even if the configuration file has no
@@ -346,6 +361,9 @@ func (s *haproxy) ask(ctx context.Context, line string) (string, error) {
 	answer, err := io.ReadAll(io.LimitReader(conn, answerLimit))
 	if err != nil {
 		return fail(err)
+	}
+	if strings.HasPrefix(string(answer), "Can't find the target PID") {
+		return fail(errStarting)
 	}
 	return string(answer), nil
 }
