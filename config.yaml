@@ -242,6 +242,17 @@ proxysql:
   # Remora keeps two query rules, with which sessions can change servers after they have read
   # system variables or inserted rows.
   query_rule: true
+  # Remora compares the users and the query rules of all proxies. These keys declare the differences
+  # that you intend. See docs/operate/proxies.md.
+  compare:
+    # This proxy is compared only with those that have the same group, such as one application's.
+    group: ""
+    # The users that match these shell patterns may be extra, missing or different on this proxy.
+    # local_users: [backup, "debug_*"] # Example
+    # The query rules with these IDs may be extra, missing or different on this proxy.
+    # local_rules: [900] # Example
+    # The users that match these shell patterns never write, so they need not reach the primary.
+    # read_only_users: [reporting] # Example
   # If the admin interface does not answer, Remora tries these methods in order to stop writes. By
   # default there are none, and a failover waits until ProxySQL answers or has ended.
   fencing: # Example

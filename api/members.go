@@ -34,6 +34,8 @@ type ConfigRequest struct {
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
 	// SiteLinks are for the clusters with a paired upstream, by cluster. No answer contains them.
 	SiteLinks map[string]policy.SiteLink `json:"site_links,omitempty"`
+	// Trust are servers that the leader trusts during a dry run. That needs a node's certificate.
+	Trust []policy.TrustedServer `json:"trust,omitempty"`
 	// Remove are clusters that are released and removed with their history.
 	Remove []string `json:"remove,omitempty"`
 	// Version is the version on which the change is based. The leader refuses the request if the fleet

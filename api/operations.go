@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/policy"
 )
 
 // OperationRequest asks for a long operation.
@@ -13,6 +14,8 @@ type OperationRequest struct {
 	model.Order
 	// Login is an account with all privileges on an empty server (add). Remora does not store it.
 	Login *Login `json:"login,omitempty"`
+	// Trust are servers that the leader trusts during a dry run. That needs a node's certificate.
+	Trust []policy.TrustedServer `json:"trust,omitempty"`
 	// Force starts an upgrade in spite of obstacles that the command may remove, or a takeover
 	// while the other site accepts writes.
 	Force  bool `json:"force,omitempty"`

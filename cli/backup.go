@@ -51,8 +51,9 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 		}),
 	}
 	var (
-		yes  bool
-		keep tokenChoice
+		yes        bool
+		keep       tokenChoice
+		keepsTrust bool
 	)
 	recoverFleet := &cobra.Command{
 		Use: "recover", Short: "Use this node to rebuild a fleet that has lost quorum",
@@ -78,10 +79,17 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 			if err != nil {
 				return err
 			}
+			trusted, advice := state.Specs.Trusted, ""
+			if len(trusted) > 0 {
+				a.showOnStderr(func(p *page) { viewTrustOfBackup(p, trusted, keepsTrust) })
+			}
+			if len(trusted) > 0 && !keepsTrust { // whoever can change the file could get the passwords
+				state, advice = state.WithoutTrust(), "\nif the trusted servers above are yours, add --keep-trusted-servers"
+			}
 			return a.onStoppedNode(func(_ *config.Config, node *sidecar.StoppedNode) error {
 				if err := node.CheckBackup(state); err != nil {
 					return exitWith(exitRefused, fmt.Errorf("nothing was restored, because this node's configuration file does "+
-						"not permit the clusters in %s:\n%w", args[0], err))
+						"not permit the clusters in %s:\n%w%s", args[0], err, advice))
 				}
 				return a.recoverFleet(c.Context(), node, state, "the backup "+filepath.Base(args[0]), keep, yes)
 			})
@@ -92,6 +100,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 	}
 	restore.Flags().StringSliceVar(&keep.names, "keep-token", nil, "accept the backup's API token `NAME` again; can be repeated")
 	restore.Flags().BoolVar(&keep.all, "keep-tokens", false, "accept all API tokens of the backup again")
+	restore.Flags().BoolVar(&keepsTrust, "keep-trusted-servers", false, "let the backup's trusted servers receive passwords again")
 	return []*cobra.Command{backup, restore, recoverFleet}
 }
 

@@ -261,7 +261,8 @@ func (a *app) addClusterCommand() *cobra.Command {
 	var r api.ConfigRequest
 	var seeds []string
 	var like, durability string
-	var observe bool
+	var observe, force bool
+	var trust trustOptions
 	var spec policy.Cluster
 	c := &cobra.Command{
 		Use:   "add CLUSTER --seed HOST:PORT [--writer-hostgroup ID --reader-hostgroup ID]",
@@ -301,7 +302,7 @@ In the mode manage, Remora manages the cluster as soon as it passes the checks o
 			}
 			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
 			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
-			return a.configure(ctx, f, r, true, nil)
+			return a.addCluster(ctx, f, r, args[0], &trust, force)
 		}),
 	}
 	fl := c.Flags()
@@ -312,7 +313,9 @@ In the mode manage, Remora manages the cluster as soon as it passes the checks o
 	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
 	fl.StringVar(&durability, "durability", "", "`MODE` semi_sync or async, instead of the inherited one")
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
-	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration, without a login to the seeds and without adding the cluster")
+	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration and the login to the seeds, without adding the cluster")
+	fl.BoolVar(&force, "force", false, "add the cluster even if Remora cannot log in to a seed")
+	trust.addTo(c)
 	_ = c.MarkFlagRequired("seed") // the flag exists
 	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")
 	return c

@@ -23,6 +23,7 @@ type orderOptions struct {
 	to, from, at       string
 	user, passwordFile string
 	noWait, yes        bool
+	trust              trustOptions
 }
 
 // addTo adds the flags that all operations have.
@@ -65,10 +66,13 @@ that the status reports as outside of the cluster becomes a member with its data
 
 An empty server does not have Remora's account yet. Name an account with all privileges with
 --user. Its password comes from --password-file or from $REMORA_SERVER_PASSWORD. Remora uses it
-for this request only.`,
+for this request only.
+
+For a member with a renewed certificate, the command only accepts the new key.`,
 		Example: "  remora server add main db4:3306 --user root --password-file /run/secrets/db4",
 		Args:    takes("CLUSTER", "HOST:PORT"),
 	}, model.AddServer, &o)
+	o.trust.addTo(c)
 	f := c.Flags()
 	f.StringVar(&o.from, "from", "", "copy the server at `HOST:PORT` (default: a replica, or else the primary)")
 	f.StringVar(&o.user, "user", "", "log in to the empty server as `NAME`")
@@ -146,11 +150,22 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 	cluster, dry := args[0], r
 	what := fmt.Sprintf("%s in %s", strings.TrimPrefix((&model.Operation{Order: r.Order}).String(), "the "), cluster)
 	dry.DryRun, f.timeout = true, max(f.timeout, time.Minute) // the checks may list tables or read binary logs
-	plan, err := f.ask(what).BeginOperation(ctx, cluster, dry)
+	added := &newServers{fleet: f}
+	if r.Kind == model.AddServer {
+		added, err = a.meetServers(ctx, f, api.CheckRequest{Servers: []topology.Addr{r.Server}, Cluster: cluster}, &o.trust)
+		if err != nil {
+			return err
+		}
+		if isDone, err := a.trustMember(ctx, added, &r); isDone {
+			return err
+		}
+		dry.Trust = added.accepted
+	}
+	plan, err := added.fleet.ask(what).BeginOperation(ctx, cluster, dry)
 	view := func(p *page) { viewOrder(p, &plan, r.DryRun) }
 	switch {
 	case err != nil:
-		return err
+		return added.explain(err)
 	case r.DryRun:
 		return a.give(plan, view)
 	}
@@ -165,6 +180,9 @@ func (a *app) order(ctx context.Context, f *fleet, args []string, o *orderOption
 		if err := a.confirm(what, fmt.Sprintf("To continue, type the cluster's name (%s): ", cluster), cluster); err != nil {
 			return err
 		}
+	}
+	if err := added.commit(ctx); err != nil {
+		return err
 	}
 	op, err := f.ask(what).BeginOperation(ctx, cluster, r) // the ID makes a repetition harmless
 	var unanswered *unansweredError

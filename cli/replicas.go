@@ -237,7 +237,7 @@ the server. To remove the temporary rule, use ` + "`--for 0s`" + `.`,
 	promotion.Flags().DurationVar(&period, "for", time.Hour, "how long the rule applies")
 	return group("server", "List, add, drain, rejoin, tag or forget servers", list,
 		list, a.rejoinCommand(), a.confirmDataCommand(), a.forgetCommand(), a.addServerCommand(), a.drainServerCommand(),
-		a.undrainServerCommand(), tag, untag, promotion)
+		a.undrainServerCommand(), tag, untag, promotion, a.trustedCommand(), a.distrustCommand())
 }
 
 // clusterServer is a server with the name of its cluster.

@@ -43,6 +43,9 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		p.label("Steps", plain, planWords(d.Intent, r.Plan))
 		viewEffects(p, slices.Concat(r.Plan...))
 		viewStopped(p, d.Intent)
+		for _, warning := range r.Warnings {
+			p.label("Warning", warn, warning)
+		}
 		if d.Intent.Kind == model.KindSwitchover {
 			p.say(2, plain, "If a step fails before the promotion, writes continue on %s.", d.Intent.From)
 		}

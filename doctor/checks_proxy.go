@@ -358,11 +358,11 @@ func proxies(look func(*Facts, *Node, *Proxy, proxyAdder)) func(*Facts, *hits) {
 	}
 }
 
-func proxyUsers(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+func proxyUsers(f *Facts, n *Node, p *Proxy, add proxyAdder) {
 	for _, c := range f.Clusters {
 		for _, u := range p.Users {
 			switch {
-			case u.Group == c.ReaderGroup:
+			case u.Group == c.ReaderGroup && !f.onlyReads(n.Name, u.Name):
 				add(diagnostics.Warning, c.Name,
 					fmt.Sprintf("Set the user's default_hostgroup to %d, and add query rules for reads.",
 						c.WriterGroup), "user %s uses the reader hostgroup %d by default", u.Name, u.Group)

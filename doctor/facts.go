@@ -19,6 +19,10 @@ type Facts struct {
 	Leader   string    // empty: unknown
 	Nodes    []Node    // all configured nodes; one that did not answer has an Error
 	Clusters []Cluster
+	// Setups are those of all proxies in service, and Hostgroups those of all clusters, also if
+	// Clusters has only one.
+	Setups     []NodeSetup
+	Hostgroups map[string]topology.Hostgroups
 }
 
 // Cluster contains the servers of a cluster and the expected settings.
@@ -43,6 +47,8 @@ type Cluster struct {
 	KeepsSettings, AwaitsConsent bool
 	// Starts are the records of the servers, as far as the conditions need them.
 	Starts model.Records
+	// LowWeights is empty if this node is not the leader.
+	LowWeights []model.LowWeight
 
 	assessed *assess.Cluster
 	risks    []model.Risk

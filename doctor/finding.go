@@ -50,7 +50,7 @@ func Catalogue() (list []Check) {
 		checks []Check
 	}{
 		{"Database servers", serverChecks}, {"Replication", replicationChecks}, {"Accounts", accountChecks},
-		{"ProxySQL", proxyChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
+		{"ProxySQL", proxyChecks}, {"ProxySQL", setupChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
 	} {
 		for _, c := range area.checks {
 			c.Area = area.name

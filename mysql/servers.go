@@ -298,8 +298,8 @@ func (a *actor) mayReceivePasswords() bool {
 }
 
 // errPasswordNeeded is returned if a step needs a password that the server must not receive.
-var errPasswordNeeded = errors.New("this operation sends a password to the server, but this node's configuration " +
-	"file does not list that server; add it to `discovery.allow` on each voter, and run `remora config reload`")
+var errPasswordNeeded = errors.New("this operation sends a password to the server, but that server or its key is not " +
+	"trusted; run `remora server add` for it on a voter, or add it to `discovery.allow` on each voter")
 
 // fail converts err to an Error. It returns nil for nil.
 func (a *actor) fail(st sqltext.Statement, err error) error {

@@ -146,6 +146,9 @@ func (a *Agent) Run(ctx context.Context) {
 	}
 	loops.Go(func() { sender.Run(ctx) })
 	loops.Go(func() { a.awaitRoutes(ctx, &loops) })
+	if a.ports.SetupClient != nil {
+		loops.Go(func() { a.sendSetups(ctx) })
+	}
 	loops.Wait()
 	a.ports.Proxy.Close()
 }

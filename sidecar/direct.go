@@ -44,7 +44,7 @@ type Direct struct {
 
 // NewConfirmer returns a Confirmer that logs in to the servers as the sidecar does.
 func NewConfirmer(cfg *config.Config) (*lease.Confirmer, error) {
-	servers, err := readingConfig(cfg, "")
+	servers, err := readingConfig(cfg, knownSpecs(cfg), "")
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,8 @@ func currentLogin(cfg *config.Config, cluster string) *session.Config {
 	if last, err := config.ParseLastValid(cfg.File); err == nil {
 		cfg = &last
 	}
-	login, _ := readingConfig(cfg, knownSpecs(cfg).Clusters[cluster].Account)
+	specs := knownSpecs(cfg)
+	login, _ := readingConfig(cfg, specs, specs.Clusters[cluster].Account)
 	return login
 }
 
@@ -80,10 +81,10 @@ func knownSpecs(cfg *config.Config) *ledger.Specs {
 }
 
 // readingConfig does not read the replication password, which only a leader needs.
-func readingConfig(cfg *config.Config, account string) (*session.Config, error) {
+func readingConfig(cfg *config.Config, specs *ledger.Specs, account string) (*session.Config, error) {
 	own := cfg.MySQL.For(account)
 	own.ReplicationPassword = config.Secret{}
-	return own.Adapter(cfg.Policy.Detection, cfg.Lists)
+	return cfg.Trusting(specs.Trusted).Login(own, cfg.Policy.Detection)
 }
 
 // NewDirect reads the passwords and the stored routes. It connects to nothing yet.
@@ -94,7 +95,7 @@ func NewDirect(cfg *config.Config) (*Direct, error) {
 			continue
 		}
 		var err error
-		d.servers[spec.Account], err = readingConfig(cfg, spec.Account)
+		d.servers[spec.Account], err = readingConfig(cfg, d.specs, spec.Account)
 		if err != nil {
 			return nil, err
 		}
@@ -236,7 +237,8 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 	f := &doctor.Facts{TakenAt: time.Now(), Node: d.cfg.Node, IsDirect: true, Nodes: []doctor.Node{{Name: d.cfg.Node}}}
 	for _, c := range d.readAll(ctx, clusters) {
 		route, spec := c.Snapshot.Route, d.specs.Clusters[c.Snapshot.Cluster]
-		adapter, _ := d.cfg.MySQL.For(spec.Account).Adapter(spec.Policy.Detection, d.cfg.Lists) // it may lack a password
+		// The replication password may be unreadable.
+		adapter, _ := d.cfg.Trusting(d.specs.Trusted).Login(d.cfg.MySQL.For(spec.Account), spec.Policy.Detection)
 		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
 		defer servers.Close()
 		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
@@ -249,7 +251,9 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 	}
 	if d.admin != nil {
 		p := d.admin.Examine(ctx)
-		f.Nodes[0].Proxy = &p
+		f.Nodes[0].Proxy, f.Hostgroups = &p, hostgroupsOf(d.specs)
+		setup, _ := readSetup(ctx, d.cfg, d.admin.Setup, "") // p has the error of a proxy that does not answer
+		f.Setups = []doctor.NodeSetup{{Node: d.cfg.Node, Setup: setup}}
 	}
 	e.askServers(ctx, f)
 	return doctor.Examine(f)

@@ -65,7 +65,8 @@ type examiner struct {
 	nodeClient  func(name string) leader.NodeClient
 	leading     func() *leader.Term                        // returns nil on a follower
 	examineNode func(context.Context) (doctor.Node, error) // examines this node
-	reports     chan struct{}                              // has a value for each examination of a user
+	setups      func(context.Context) []doctor.NodeSetup
+	reports     chan struct{} // has a value for each examination of a user
 }
 
 // facts asks all nodes and servers in parallel.
@@ -84,12 +85,14 @@ func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, er
 		}
 	}
 	var asking sync.WaitGroup
+	f.Hostgroups = hostgroupsOf(specs)
+	asking.Go(func() { f.Setups = e.setups(ctx) })
 	for i, n := range nodes {
 		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
 	}
 	for i := range f.Clusters {
 		if c, ctl := &f.Clusters[i], controllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {
-			c.Readiness = ctl.LastExamination().Readiness
+			c.Readiness, c.LowWeights = ctl.LastExamination().Readiness, ctl.LowWeights("")
 			if len(f.Clusters) <= maxExaminations { // not thousands at once
 				asking.Go(func() { c.Readiness = ctl.RunPreflight(ctx) })
 			}
@@ -155,7 +158,7 @@ func (e *examiner) clusterFacts(name string) doctor.Cluster {
 		}
 	}
 	if ctl := controllerOf(e.leading(), name); ctl != nil {
-		c.NotAllowed = ctl.DisallowedServers()
+		c.NotAllowed = slices.DeleteFunc(ctl.DisallowedServers(), e.cfg.Current().Lists)
 	}
 	return c
 }

@@ -58,7 +58,7 @@ func readPasswords(cfg *config.Config) (p *passwords, err error) {
 	}
 	all := sha256.New()
 	for _, name := range append(slices.Sorted(maps.Keys(cfg.MySQL.Accounts)), "") {
-		a, err := cfg.MySQL.For(name).Adapter(policy.Detection{}, cfg.Lists)
+		a, err := cfg.Login(cfg.MySQL.For(name), policy.Detection{})
 		if err != nil {
 			return nil, err
 		}
@@ -118,6 +118,7 @@ func (p *passwords) adapter(cluster string, spec policy.Cluster) *session.Config
 		if a := p.accounts[cmp.Or(key.upstream, key.account)]; a != nil {
 			own.Upstream = new(*a)
 			own.Upstream.User, own.Upstream.Password = a.ReplicationUser, a.ReplicationPassword
+			own.Upstream.TrustedKeys = nil // they are accepted for members, and only a file can allow an upstream
 			own.Upstream.Lists = func(a topology.Addr) bool { return p.listsUpstream(key.cluster, key.upstream, a) }
 		}
 		known, _ = p.adapters.LoadOrStore(key, own.Complete())

@@ -91,7 +91,13 @@ func (s *Sidecar) Recover(ctx context.Context, cluster string, r api.RecoveryReq
 		return api.RecoveryReply{}, fmt.Errorf("%w: a %s requires an id, so that a retried request runs only once",
 			api.ErrBadInput, r.Kind)
 	}
-	return d.Recover(ctx, r)
+	reply, err := d.Recover(ctx, r)
+	if in := reply.Decision.Intent; r.DryRun && in != nil {
+		for _, w := range d.LowWeights(in.To) {
+			reply.Warnings = append(reply.Warnings, w.Describe(w.Server == in.From)+". "+w.Remedy())
+		}
+	}
+	return reply, err
 }
 
 // Cancel cancels the open recovery of a cluster.

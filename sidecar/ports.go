@@ -3,11 +3,13 @@ package sidecar
 import (
 	"context"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -34,6 +36,15 @@ type Consensus interface {
 	Unreadable() error
 }
 
+// ProxySetup reads the users and rules of this node's proxy, see [proxysql.Admin.Setup].
+type ProxySetup func(ctx context.Context, key []byte) (*doctor.Setup, error)
+
+// SetupClient sends the requests about the users and rules of proxies to a voter.
+type SetupClient interface {
+	ProxySetup(ctx context.Context, r peer.SetupRequest) (*doctor.Setup, error)
+	SubmitSetup(ctx context.Context, r peer.SetupReport) (peer.SetupReply, error)
+}
+
 // Ports connect the loops with servers, proxies, stores and other sidecars.
 type Ports struct {
 	// Prober returns the prober of a cluster's server. The prober calls onBreak as soon as its
@@ -43,8 +54,10 @@ type Ports struct {
 	Adapters  func(cluster string) leader.Adapters
 	Passwords func(cluster string) (own, all string)
 	ReadSeed  func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View
-	Proxy     proxy.Admin  // nil on a witness
-	Cutoff    proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
+	// LoginOf returns the settings for a login with an entry of mysql.accounts.
+	LoginOf func(account string) *session.Config
+	Proxy   proxy.Admin  // nil on a witness
+	Cutoff  proxy.Cutoff // nil: Remora cannot cut off a ProxySQL that hangs
 	// ProxyClients is nil if the clients of a proxy that ends are not disconnected first.
 	ProxyClients proxy.Clients
 	// LacksDNS is that of [leader.Ports].
@@ -57,6 +70,10 @@ type Ports struct {
 	NodeClient func(addr string) leader.NodeClient
 	Peer       func(addr string) leader.Peer
 	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
+
+	ProxySetup ProxySetup // nil on a witness
+	// SetupClient reaches the voter whose API is at host:port; nil: the proxies are not compared.
+	SetupClient func(addr string) SetupClient
 
 	// AskSite is that of [leader.Ports].
 	AskSite func(ctx context.Context, site, cluster string, hasNews bool) (model.SiteReport, error)

@@ -46,7 +46,8 @@ func OpenStoppedNode(cfg *config.Config) (*StoppedNode, error) {
 // backup on this node, with one line for each.
 func (n *StoppedNode) CheckBackup(state *ledger.State) error {
 	clusters := state.Specs.Clusters
-	return errors.Join(n.cfg.CheckClusters(clusters, nil), n.cfg.CheckSiteLinks(clusters, state.SiteLinks))
+	return errors.Join(n.cfg.Trusting(state.Specs.Trusted).CheckClusters(clusters, nil),
+		n.cfg.CheckSiteLinks(clusters, state.SiteLinks))
 }
 
 // Recover makes this node the only voter of a new fleet that continues a ledger. See

@@ -178,6 +178,7 @@ func (r *reloader) load() (*config.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+	next.ShareTrust(r.cfg)
 	used, missing := &next, r.missingIn(&next)
 	if len(missing) > 0 {
 		// The clusters of the file may need its new definitions before they can be applied.

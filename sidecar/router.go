@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
@@ -64,6 +65,7 @@ func newRouter(cfg *config.Config, ports *Ports, state ledgerCopy, servers func(
 		stored = proxy.StoredSpecs{Specs: &ledger.Specs{Clusters: cfg.Clusters}}
 	}
 	r.setStored(&stored)
+	cfg.FollowTrust(func() policy.TrustedServers { return r.Specs().Trusted })
 	routes := cmp.Or(ports.Routes, proxy.NewAcknowledged(nil))
 	routes.NeedsLeader = cfg.IsAgent()
 	r.local = &proxy.Local{Started: time.Now(), Dependencies: proxy.Dependencies{

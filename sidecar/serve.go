@@ -21,6 +21,7 @@ import (
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/mysql/probe"
+	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -249,7 +250,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		}
 	})
 	ports.Proxy, ports.ProxyExaminer, ports.ProxyConnectionLost = admin, admin, broke
-	ports.ProxyClients = admin
+	ports.ProxyClients, ports.ProxySetup = admin, admin.Setup
 	return nil
 }
 
@@ -258,6 +259,9 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Passwords = passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
+	ports.LoginOf = func(account string) *session.Config {
+		return passwords.current.Load().adapter("", policy.Cluster{Account: account, Policy: policy.Default()})
+	}
 	ports.ReadSeed = func(ctx context.Context, spec policy.Cluster, a topology.Addr) topology.View {
 		prober := probe.New(a, passwords.current.Load().adapter("", spec), "", nil)
 		defer prober.Close()
@@ -298,6 +302,7 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Peer = func(addr string) leader.Peer { return client(addr) }
 	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
+	ports.SetupClient = func(addr string) SetupClient { return client(addr) }
 	state := func() *ledger.State { return ports.Consensus.State() }
 	ports.AskSite = (&siteClients{cfg: cfg, state: state, log: log, links: map[string]*siteLink{}}).ask
 	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {

@@ -31,7 +31,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 			return fmt.Errorf("data_dir: %w", err)
 		}
 	}
-	voters, err := dialVoters(&cfg, func() string { return passwords.current.Load().agentToken }, log)
+	clients, err := dialVoters(&cfg, func() string { return passwords.current.Load().agentToken }, log)
 	if err != nil {
 		return err
 	}
@@ -46,8 +46,9 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 		}
 		defer listener.Close()
 	}
+	ports.SetupClient = func(addr string) SetupClient { return clients(addr) }
 	started(&ports)
-	a, err := NewAgent(cfg, ports, voters, log, version)
+	a, err := NewAgent(cfg, ports, func(addr string) Voter { return clients(addr) }, log, version)
 	if err != nil {
 		return err
 	}
@@ -79,16 +80,20 @@ func DialVoters(cfg *config.Config, log *slog.Logger) (Voters, error) {
 	if err != nil {
 		return nil, fmt.Errorf("agent.token: %w", err)
 	}
-	return dialVoters(cfg, func() string { return token }, log)
+	clients, err := dialVoters(cfg, func() string { return token }, log)
+	if err != nil {
+		return nil, err
+	}
+	return func(addr string) Voter { return clients(addr) }, nil
 }
 
-func dialVoters(cfg *config.Config, token func() string, log *slog.Logger) (Voters, error) {
+func dialVoters(cfg *config.Config, token func() string, log *slog.Logger) (func(addr string) peer.Client, error) {
 	fleet, err := access.New(access.Settings{Method: access.Method{Files: access.Files{CA: cfg.Agent.CA}}}, log)
 	if err != nil {
 		return nil, fmt.Errorf("agent.ca: %w", err)
 	}
 	transport := fleet.Transport(dialPeer)
-	return func(addr string) Voter {
+	return func(addr string) peer.Client {
 		return peer.Client{Client: api.NewClient(fleet.URL(addr), token(), transport)}
 	}, nil
 }

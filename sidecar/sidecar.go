@@ -71,6 +71,7 @@ type Sidecar struct {
 	leaderless leaderless
 	commits    commitWatch
 	views      clusterViews
+	setups     atomic.Pointer[setups] // nil on a follower
 
 	mu   sync.Mutex
 	term *leader.Term // nil on a follower
@@ -106,7 +107,7 @@ func (s *Sidecar) build() {
 	s.examiner = &examiner{
 		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading,
 		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
-		examineNode: s.ExamineNode, reports: make(chan struct{}, maxReports),
+		examineNode: s.ExamineNode, setups: s.examineSetups, reports: make(chan struct{}, maxReports),
 	}
 	s.tests = preflight.New(preflight.Dependencies{
 		Tester:   func(cluster string) preflight.Tester { return s.ports.Adapters(cluster).Tester },
@@ -129,9 +130,11 @@ func (s *Sidecar) build() {
 
 // newTerm creates the components that work while this node is the leader.
 func (s *Sidecar) newTerm(number uint64) *leader.Term {
-	p := &s.ports
+	p, known := &s.ports, newSetups()
+	s.setups.Store(known)
 	return leader.New(leader.Dependencies{
-		Config: &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
+		MissingUsers: known.missingUsers,
+		Config:       &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
 		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
 		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
 			Adapters: p.Adapters, Passwords: p.Passwords, ReadSeed: p.ReadSeed, Manage: s.Manage,
@@ -259,9 +262,15 @@ func (s *Sidecar) lead(ctx context.Context) error {
 			t := s.newTerm(raftTerm.Number)
 			s.setTerm(t)
 			s.log.Info("leadership acquired", "term", raftTerm.Number)
+			var comparing sync.WaitGroup
+			if s.ports.SetupClient != nil {
+				comparing.Go(func() { s.compareProxies(run, s.setups.Load()) })
+			}
 			t.Run(run)
 			stop()
 			cancel()
+			comparing.Wait()
+			s.setups.Store(nil)
 			s.setTerm(nil)
 			s.log.Info("leadership lost", "term", raftTerm.Number)
 		}

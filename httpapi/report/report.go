@@ -3,23 +3,28 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// around is how long before and after a recovery other events belong to its timeline.
-const around = 10 * time.Minute
+const (
+	// around is how long before and after a recovery other events belong to its report.
+	around = 10 * time.Minute
+	// lookBack is how long before a recovery the report names others, and maxEarlier how many.
+	lookBack, maxEarlier = 24 * time.Hour, 10
+)
 
 // Incident is everything that a report is made from.
 type Incident struct {
 	Recovery model.Recovery
-	Proxies  []string      // the nodes with a ProxySQL
-	Events   []event.Event // all that are kept
+	Proxies  []string         // the nodes with a ProxySQL
+	Events   []event.Event    // all that are kept
+	History  []model.Recovery // all that are kept, in any order
 }
 
 // Report is the content of a report. All texts are plain, and all times UTC.
@@ -27,7 +32,9 @@ type Report struct {
 	Title    string
 	Summary  []string // sentences
 	Facts    []Fact
-	Timeline []Entry
+	Timeline []Entry  // from the first sign of this incident
+	Earlier  []string // the recoveries before it, the newest first
+	Before   []Entry  // the events between the last recovery and this incident
 	Evidence []string
 	Manual   []Entry
 	Hooks    []Hook
@@ -79,7 +86,16 @@ func New(in *Incident) *Report {
 		add("Acknowledged", strings.TrimSuffix(fmt.Sprintf("%s UTC by %s: %s", a.At.UTC().Format(time.DateTime), a.By,
 			a.Comment), ": "))
 	}
-	out.Timeline, out.Manual = in.timeline()
+	earlier := in.earlier()
+	out.Earlier = xslices.Map(earlier[:min(len(earlier), maxEarlier)], in.describeEarlier)
+	if len(earlier) > maxEarlier {
+		out.Earlier = append(out.Earlier, fmt.Sprintf("%d more; see the list of recoveries.", len(earlier)-maxEarlier))
+	}
+	if len(earlier) > 0 {
+		out.Summary = append(out.Summary, fmt.Sprintf("The cluster had %s in the 24 hours before; the last one was %s.",
+			phrase.Plural(len(earlier), "other recovery", "other recoveries"), earlier[0].Intent.ID))
+	}
+	in.addEntries(out)
 	for _, h := range r.Hooks {
 		result := "succeeded"
 		if h.Error != "" {
@@ -132,8 +148,8 @@ func (in *Incident) writes() string {
 	return text
 }
 
-// timeline combines the steps with other events of the cluster, and lists what people did.
-func (in *Incident) timeline() (all, manual []Entry) {
+// ownEntries returns what the record of the recovery contains.
+func (in *Incident) ownEntries() (all []Entry) {
 	r, i := &in.Recovery, &in.Recovery.Intent
 	all = append(all, Entry{At: i.At, Text: "Decided: " + i.Reason})
 	for _, s := range r.Steps {
@@ -147,30 +163,10 @@ func (in *Incident) timeline() (all, manual []Entry) {
 		all = append(all, Entry{At: h.Started, Took: phrase.Duration(h.Took.D()), Text: h.String(), Error: h.Error != ""})
 	}
 	all = append(all, interruptionEntries(r)...)
-	end := r.EndedAt
-	if end.IsZero() {
-		end = i.At
-	} else {
-		all = append(all, Entry{At: end, Text: "Ended: " + string(r.Outcome)})
+	if !r.EndedAt.IsZero() {
+		all = append(all, Entry{At: r.EndedAt, Text: "Ended: " + string(r.Outcome)})
 	}
-	for k := range in.Events {
-		x := &in.Events[k]
-		related := x.Recovery != "" && x.Recovery == i.ID
-		near := (x.Cluster == i.Cluster || x.Cluster == "") && x.At.After(i.At.Add(-around)) && x.At.Before(end.Add(around))
-		isOperatorsAction := related && x.By != "" // the record of the recovery has its other events
-		isContext := near && x.Recovery == ""
-		if !isOperatorsAction && !isContext {
-			continue
-		}
-		e := Entry{At: x.At, Text: x.Message}
-		if x.By != "" {
-			e.Text += " By " + x.By + "."
-			manual = append(manual, e)
-		}
-		all = append(all, e)
-	}
-	slices.SortStableFunc(all, func(a, b Entry) int { return a.At.Compare(b.At) })
-	return all, manual
+	return all
 }
 
 func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }

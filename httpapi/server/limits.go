@@ -30,7 +30,7 @@ const (
 
 // textLimits are the fields whose texts have another limit than [api.MaxText], by JSON name. The
 // limit of an object applies to all of its fields.
-var textLimits = map[string]int{"queries": maxLongText, "lag_query": maxLongText, "ca": maxLongText}
+var textLimits = map[string]int{"queries": maxLongText, "lag_query": maxLongText, "ca": maxLongText, "pem": maxLongText}
 
 // entryLimits are the lists and maps that have another limit than maxEntries, by JSON name.
 var entryLimits = map[string]int{

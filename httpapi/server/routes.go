@@ -40,7 +40,7 @@ func unlisted(pattern string, need access.Role) api.Endpoint {
 func (s *server) handler() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range slices.Concat(s.healthRoutes(), s.sidecarRoutes(s.node), s.fleetRoutes(), s.memberRoutes(),
-		s.clusterRoutes(), s.operationRoutes(), s.pairingRoutes(),
+		s.clusterRoutes(), s.operationRoutes(), s.pairingRoutes(), s.trustRoutes(),
 		s.tokenRoutes(), s.sessionRoutes(), s.pageRoutes()) {
 		s.needs[r.Pattern] = access.Role(r.Role)
 		if r.AllowsDrainRole {
@@ -96,6 +96,12 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 		{unlisted("POST /agent/v1/routes", access.Agent), onLeader(s, func(r *http.Request, q peer.RoutesRequest) (any, error) {
 			callerOf(r).endTurn() // from now on it only waits
 			return node.AwaitRoutes(r.Context(), q)
+		})},
+		{unlisted("POST /agent/v1/setup", access.Agent), onLeader(s, func(r *http.Request, q peer.SetupReport) (any, error) {
+			return node.SubmitSetup(r.Context(), q)
+		})},
+		{unlisted("POST /peer/v1/proxy/setup", access.Sidecar), handle(s, func(r *http.Request, q peer.SetupRequest) (any, error) {
+			return node.ProxySetup(r.Context(), q)
 		})},
 		{unlisted("GET /peer/v1/proxy/release", access.Sidecar), handle(s, func(r *http.Request, _ none) (any, error) {
 			return node.PlanRelease(r.Context(), r.URL.Query().Get("cluster"))
@@ -193,7 +199,7 @@ func (s *server) memberRoutes() []route {
 			return node.Config(), nil
 		}))},
 		{api.SetConfig, onLeader(s, func(r *http.Request, q api.ConfigRequest) (any, error) {
-			return node.Configure(r.Context(), q)
+			return s.assuming(r, q.Trust, q.DryRun, q.By, func() (any, error) { return node.Configure(r.Context(), q) })
 		})},
 		{api.ReloadConfig, handle(s, func(*http.Request, none) (any, error) { return node.Reload() })},
 		{api.GetBackup, onLeader(s, func(r *http.Request, _ none) (any, error) {
@@ -301,7 +307,9 @@ func (s *server) operationRoutes() []route {
 				if kind == model.SiteTakeover && q.Force && !callerOf(r).role.Includes(access.Admin) {
 					return nil, fmt.Errorf("%w: a forced takeover requires the %s role", api.ErrForbidden, access.Admin)
 				}
-				return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
+				return s.assuming(r, q.Trust, q.DryRun, q.By, func() (any, error) {
+					return s.node.BeginOperation(r.Context(), r.PathValue("cluster"), q)
+				})
 			})}
 	}
 	others := []route{

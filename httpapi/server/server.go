@@ -61,7 +61,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) {
 		s.fail(w, r, err)
 		return
 	}
-	in := report.Incident{Recovery: rec}
+	in := report.Incident{Recovery: rec, History: s.recoveries(r)}
 	for _, n := range s.node.Status().Nodes {
 		if !n.Witness {
 			in.Proxies = append(in.Proxies, n.Name)
@@ -143,6 +143,7 @@ type Node interface {
 	Queries
 	Operations
 	Administration
+	Trust
 }
 
 // PeerService answers the requests of other sidecars.
@@ -158,6 +159,8 @@ type PeerService interface {
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
+	ProxySetup(ctx context.Context, r peer.SetupRequest) (*doctor.Setup, error)
+	SubmitSetup(ctx context.Context, r peer.SetupReport) (peer.SetupReply, error)
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error
 }
 

@@ -20,6 +20,8 @@ type Options struct {
 	Optional bool
 	// PublicKeys is the file of the servers' keys, see [ReadKeys].
 	PublicKeys string
+	// TrustedKeys are more keys for this server, in the format of that file.
+	TrustedKeys string
 	// IsUnlisted is true if the operator has not allowed this address. A valid certificate then
 	// proves only that the server has the address, and does not earn it the password.
 	IsUnlisted bool
@@ -161,7 +163,7 @@ func (c *Conn) encrypt(response []byte) ([]byte, error) {
 	c.stream = conn
 	c.verified = !c.opts.TLS.InsecureSkipVerify && !c.opts.IsUnlisted
 	if !c.verified {
-		keys, err := ReadKeys(c.opts.PublicKeys)
+		keys, err := c.opts.keys()
 		if err != nil {
 			c.awaitsTLS = false
 			return nil, fmt.Errorf("public keys: %w", err)

@@ -177,12 +177,12 @@ func (c *Conn) knownKey(ask byte) (*rsa.PublicKey, error) {
 
 // keys returns the keys that can identify the server, or the reason why there are none.
 func (c *Conn) keys() (keys Keys, cause string) {
-	keys, err := ReadKeys(c.opts.PublicKeys)
+	keys, err := c.opts.keys()
 	switch {
 	case err != nil:
 		return nil, "the configured public keys cannot be read: " + err.Error()
 	case c.Encrypted() && !c.opts.TLS.InsecureSkipVerify:
-		return nil, "this node's configuration file lists the server neither in `seeds` nor in `discovery.allow`"
+		return nil, "the server is not trusted, and this node's file lists it neither in `seeds` nor in `discovery.allow`"
 	case c.Encrypted():
 		return nil, "the server's TLS certificate is not verified"
 	case len(keys) == 0:

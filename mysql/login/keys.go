@@ -8,6 +8,8 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"maps"
+	"strings"
 
 	"github.com/remora-ha/remora/internal/pemfile"
 )
@@ -27,6 +29,32 @@ func ReadKeys(file string) (Keys, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseKeys(file, raw)
+}
+
+// keys returns the keys of the file together with the trusted ones.
+func (o Options) keys() (Keys, error) {
+	keys, err := ReadKeys(o.PublicKeys)
+	if err != nil || o.TrustedKeys == "" {
+		return keys, err
+	}
+	trusted, err := parseKeys("the list of trusted keys", []byte(o.TrustedKeys))
+	if err == nil {
+		maps.Copy(trusted, keys)
+	}
+	return trusted, err
+}
+
+// hasPEM reports whether the accepted keys include a PEM block of a type.
+func (o Options) hasPEM(kind string) bool {
+	keys, _ := ReadPEM(o.PublicKeys) // the login reports an unreadable file
+	return strings.Contains(string(keys)+o.TrustedKeys, kind+"-----")
+}
+
+// HasRSAKey reports whether a key for logins without TLS is accepted.
+func (o Options) HasRSAKey() bool { return o.hasPEM("PUBLIC KEY") }
+
+func parseKeys(file string, raw []byte) (Keys, error) {
 	keys, begun := Keys{}, bytes.Count(raw, []byte("-----BEGIN "))
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
 		begun--

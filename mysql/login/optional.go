@@ -1,7 +1,6 @@
 package login
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +19,11 @@ func Try[T any](ctx context.Context, o Options, attempt Attempt[T], end func(T))
 		conn, _, err := attempt(ctx, o)
 		return conn, err
 	}
-	keys, _ := ReadPEM(o.PublicKeys) // the login reports an unreadable file
-	hasRSAKey := bytes.Contains(keys, []byte("PUBLIC KEY-----"))
+	hasRSAKey := o.HasRSAKey()
 	// Without certificates, TLS cannot verify any server. A refusal counts as a wrong password, and
 	// can lock the account.
 	first := o
-	first.defersTLS = hasRSAKey && !bytes.Contains(keys, []byte("CERTIFICATE-----"))
+	first.defersTLS = hasRSAKey && !o.hasPEM("CERTIFICATE")
 	conn, c, err := attempt(ctx, first)
 	switch _, isRefusal := errors.AsType[*Refusal](err); {
 	case c == nil || ctx.Err() != nil:

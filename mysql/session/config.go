@@ -33,6 +33,8 @@ type Config struct {
 	// their certificate is not verified: public_key.pem for connections without TLS,
 	// server-cert.pem for those with TLS.
 	PublicKeys string `yaml:"public_keys" json:"public_keys"`
+	// TrustedKeys returns more keys for one server, in the format of that file. It may be nil.
+	TrustedKeys func(topology.Addr) string `yaml:"-" json:"-"`
 	// Budget is shared by the probers of a cluster. They take it from this value, not from Latest.
 	Budget *Budget `yaml:"-" json:"-"`
 	// Results passes the last readings of steps to the probers of a cluster, in the same way.
@@ -179,16 +181,20 @@ func (t TLS) For(addr topology.Addr) (conf *tls.Config, fallback bool, err error
 }
 
 // loginAdvice is the solution if a server asks for the password and may not receive it.
-const loginAdvice = "set `mysql.tls.mode` to `verify` and set `mysql.tls.ca`, or add the server's public key to " +
+const loginAdvice = "accept its key with `remora server add` on a voter, or use `mysql.tls.ca` or " +
 	"`mysql.public_keys`; see docs/reference/privileges.md"
 
 // LoginOptions returns the options for a login to a server.
 func (c Config) LoginOptions(addr topology.Addr) (login.Options, error) {
 	conf, fallback, err := c.TLS.For(addr)
-	return login.Options{
+	options := login.Options{
 		Server: string(addr), Advice: loginAdvice, Password: c.Password, TLS: conf, Optional: fallback,
 		PublicKeys: c.PublicKeys, IsUnlisted: !c.IsListed(addr),
-	}, err
+	}
+	if c.TrustedKeys != nil {
+		options.TrustedKeys = c.TrustedKeys(addr)
+	}
+	return options, err
 }
 
 // IsListed reports whether the operator allows a server to receive passwords.

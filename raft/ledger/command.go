@@ -59,6 +59,8 @@ type Command struct {
 	NoteHookRun     *NoteHookRun     `json:"note_hook_run,omitempty" action:"record the run of the hook"`
 	AddToken        *AddToken        `json:"add_token,omitempty" action:"create the token"`
 	RevokeToken     *RevokeToken     `json:"revoke_token,omitempty" action:"revoke the token"`
+	Trust           *Trust           `json:"trust,omitzero" action:"trust the servers" feature:"trusted_servers"`
+	Distrust        *Distrust        `json:"distrust,omitzero" action:"end the trust" feature:"trusted_servers"`
 	Identify        *Identify        `json:"identify,omitempty" action:"record the server IDs"`
 	Pause           *Pause           `json:"pause,omitempty" action:"pause"`
 	Resume          *Resume          `json:"resume,omitempty" action:"resume"`

@@ -32,6 +32,7 @@ var Features = []Feature{
 	{Name: FeatureReplicationTLS, Title: "the record of each server's TLS options", Format: 2},
 	{Name: keptSettings, Title: "settings that Remora keeps after a restart", Format: 2},
 	{Name: "exceptions", Title: "`exceptions` in the policy", Format: 2, IsRequested: true},
+	{Name: FeatureTrust, Title: "trusting a new server with a command", Format: 2, IsRequested: true},
 	{Name: FeatureDoubts, Title: "doubts about the data of replicas", Format: 2},
 	{Name: "optional_tables", Title: "the policy key optional_tables", Format: 2, IsRequested: true},
 	{Name: "awaits_checks", Title: "the management of new clusters without `remora cluster manage`", Format: 2},

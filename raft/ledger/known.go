@@ -70,6 +70,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	c.Properties = withoutProperties(c.Properties, f.Addr)
 	c.Downtimes = without(c.Downtimes, f.Addr)
 	s.note(e, changed(event.ServerForgotten, c.Name, f.Addr, "", "Removed %s from %s.", f.Addr, c.Name))
+	s.distrust(e, f.Addr)
 	return Result{}
 }
 

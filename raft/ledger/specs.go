@@ -19,6 +19,8 @@ type Specs struct {
 	// Version increases by one with each change. 0: the fleet has not been founded yet.
 	Version  uint64                    `json:"version"`
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
+	// Trusted are the servers that may receive passwords although no file lists them.
+	Trusted policy.TrustedServers `json:"trusted,omitzero" since:"2"`
 }
 
 // Names returns the sorted names of the clusters.
@@ -89,7 +91,9 @@ func (c *Configure) apply(s *State, e entry) Result {
 		}
 	}
 	x := configuredEvent(next.Version, changes)
+	var removed []topology.Addr
 	for _, name := range c.Remove {
+		removed = slices.Concat(removed, s.Clusters[name].Servers, s.Spec(name).Seeds)
 		for _, text := range s.SavedFilesOf(name) {
 			x.Message += " Note: " + text + "."
 		}
@@ -105,6 +109,10 @@ func (c *Configure) apply(s *State, e entry) Result {
 	}
 	s.Specs = next
 	s.note(e, x)
+	for _, spec := range next.Clusters { // one change can move a server to another cluster
+		removed = slices.DeleteFunc(removed, func(a topology.Addr) bool { return slices.Contains(spec.Seeds, a) })
+	}
+	s.distrust(e, removed...)
 	s.setSiteLinks(c.SiteLinks, e)
 	return Result{}
 }
@@ -124,7 +132,7 @@ func (s *State) SavedFilesOf(cluster string) (list []string) {
 
 // result returns the configuration after the change.
 func (c *Configure) result(old *Specs) *Specs {
-	next := &Specs{Version: old.Version + 1, Clusters: map[string]policy.Cluster{}}
+	next := &Specs{Version: old.Version + 1, Clusters: map[string]policy.Cluster{}, Trusted: old.Trusted}
 	maps.Copy(next.Clusters, old.Clusters)
 	maps.Copy(next.Clusters, c.Put)
 	for _, name := range c.Remove {

@@ -45,9 +45,9 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 				"add it there, for example to discovery.allow, and run `remora config reload`", c.Node, a)
 		}
 		for _, seed := range clusters[name].Seeds {
-			if !c.Discovery.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
-				report("clusters."+name+".seeds", "discovery.allow on %s does not cover %s; add the address there and run "+
-					"`remora config reload`", c.Node, seed)
+			if !c.Allows(seed) && !c.HasSeed(name, seed) && !slices.Contains(before[name].Seeds, seed) {
+				report("clusters."+name+".seeds", "discovery.allow on %s does not cover %s; trust the server with `remora cluster "+
+					"add` or `remora server add` on a voter, or add the address there and run `remora config reload`", c.Node, seed)
 			}
 		}
 	}
@@ -57,17 +57,6 @@ func (c *Config) CheckClusters(clusters, before map[string]Cluster) error {
 // HasSeed reports whether this node's own file names a server as a seed of a cluster.
 func (c *Config) HasSeed(cluster string, a topology.Addr) bool {
 	return slices.Contains(c.Clusters[cluster].Seeds, a)
-}
-
-// Lists reports whether this node's own file allows a server to receive passwords: it is a seed
-// there, or matches discovery.allow. Nothing in the ledger can widen that.
-func (c *Config) Lists(a topology.Addr) bool {
-	for cluster := range c.Clusters {
-		if c.HasSeed(cluster, a) {
-			return true
-		}
-	}
-	return c.Discovery.Names(a)
 }
 
 // validateClusters checks the clusters and the policies, and sorts the seeds.

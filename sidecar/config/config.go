@@ -27,6 +27,7 @@ type Config struct {
 	text []byte
 	// latest is shared by all copies, see [Config.Current].
 	latest *atomic.Pointer[Config]
+	trust  *trust
 
 	Node string `yaml:"node"`
 	Role Role   `yaml:"role"`
@@ -168,7 +169,7 @@ func (c *MySQL) CheckReplicationAccount(isMariaDB bool) error {
 	return session.CheckAccount(isMariaDB, c.ReplicationUser, password)
 }
 
-// Adapter returns the configuration of package mysql for one cluster. lists is [Config.Lists].
+// Adapter returns the configuration of package mysql without the trusted keys, see [Config.Login].
 func (c *MySQL) Adapter(d policy.Detection, lists func(topology.Addr) bool) (*session.Config, error) {
 	password, err := c.Password.Read()
 	if err != nil {
@@ -210,6 +211,13 @@ type ProxySQL struct {
 	// Fencing contains methods to fence ProxySQL when its admin interface does not answer. Remora
 	// tries them in this order. Without any, a failover waits.
 	Fencing []Cutoff `yaml:"fencing,omitempty"`
+	// Compare declares how the users and the rules of this proxy may differ from those of the others.
+	Compare proxysql.Declared `yaml:"compare"`
+}
+
+// IsPrivate reports whether other hosts cannot read the connection to the admin interface.
+func (p *ProxySQL) IsPrivate() bool {
+	return p.IsLocal() || p.TLS.Mode == session.TLSRequired || p.TLS.Mode == session.TLSVerify
 }
 
 // TLS specifies how to encrypt a connection in the MySQL protocol.

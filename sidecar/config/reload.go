@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,7 +11,7 @@ import (
 // them. Read their values from [Config.Current]. The fleet has its own copy of the clusters.
 var reloadable = []string{
 	"secret", "tls", "accept_old", "mysql", "discovery", "commands", "sites", "proxysql.user", "proxysql.password", "proxysql.drain_time",
-	"log.level", "join", "nodes", "agent.token", "agent.leave_on_stop", "clusters", "policy", "mode",
+	"proxysql.compare", "log.level", "join", "nodes", "agent.token", "agent.leave_on_stop", "clusters", "policy", "mode",
 }
 
 // Current returns the configuration after the last [Config.Reload]. Only the settings that a reload
@@ -25,7 +24,14 @@ func (c *Config) Current() *Config {
 }
 
 // EnableReload must be called before a configuration is copied or used concurrently.
-func (c *Config) EnableReload() { c.latest = cmp.Or(c.latest, &atomic.Pointer[Config]{}) }
+func (c *Config) EnableReload() {
+	if c.latest == nil {
+		c.latest = &atomic.Pointer[Config]{}
+	}
+	if c.trust == nil {
+		c.trust = &trust{}
+	}
+}
 
 // Compare returns the keys that differ in a new file: those that a reload applies, and those that
 // need a restart. It ignores the clusters.

@@ -233,6 +233,9 @@ func (c *Config) validateAdapters(report reportFunc) {
 			report("proxysql.tls", "%v", err)
 		}
 	}
+	if err := c.ProxySQL.Compare.Validate(); err != nil {
+		report("proxysql.compare", "%v", err)
+	}
 	if err := session.CheckPublicKeys(c.MySQL.PublicKeys); err != nil {
 		report("mysql.public_keys", "%v", err)
 	}

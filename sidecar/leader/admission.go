@@ -20,7 +20,7 @@ func (o *operations) isAdmission(c *assess.Cluster, order model.Order) bool {
 		return false
 	}
 	a := order.Server
-	mayContact := o.Config.Current().Discovery.Allows(a) && o.Observer.ClusterOf(a) == ""
+	mayContact := o.Config.Current().Allows(a) && o.Observer.ClusterOf(a) == ""
 	return mayContact && slices.Contains(c.Strangers().Addrs, a)
 }
 
@@ -40,8 +40,8 @@ func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order
 		return op, []model.Refusal{*no}
 	}
 	if !o.Config.Current().Lists(a) {
-		op.Warnings = append(op.Warnings, fmt.Sprintf("Also list %s in discovery.allow. It needs passwords for a clone, "+
-			"and to become a replica after it was the primary.", a))
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is not trusted, but it needs passwords for a clone, and to "+
+			"become a replica after it was the primary. Repeat the command on a voter, or list it in discovery.allow.", a))
 	}
 	return op, nil
 }

@@ -36,6 +36,9 @@ import (
 
 // Dependencies is what a leader needs in every term.
 type Dependencies struct {
+	// MissingUsers is that of [survey.Survey].
+	MissingUsers func(cluster string) map[string][]string
+
 	Config        *config.Config
 	Version       string
 	Ports         Ports

@@ -312,7 +312,7 @@ func restartCommand(cfg *config.Config, name string, a topology.Addr) (string, e
 func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api.OperationRequest) (
 	op model.Operation, prepare func(context.Context) error, _ []model.Refusal) {
 	op.Order = r.Order
-	if refusals := o.refuseAddress(c, &op); len(refusals) > 0 {
+	if refusals := o.refuseAddress(c, &op, r.Login != nil); len(refusals) > 0 {
 		return op, nil, refusals
 	}
 	ctx, cancel := context.WithTimeout(ctx, inventoryTime)
@@ -324,6 +324,9 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		prepare = func(ctx context.Context) error {
 			return o.adapters.Provisioner.CreateAccount(ctx, r.Server, *login, x.Primary.Account.Name)
 		}
+	}
+	if hasData(c.Server(r.Server)) && len(x.Target.Inventory.Databases) > 0 {
+		return op, nil, []model.Refusal{*refuse.AlreadyMember(r.Server, o.cluster)}
 	}
 	needsCopy, refusals := x.CheckTarget()
 	if len(refusals) > 0 && !needsCopy {
@@ -383,12 +386,18 @@ func (o *operations) checkOrigin(ctx context.Context, op *model.Operation) ([]mo
 	return x.CheckOrigin()
 }
 
-// refuseAddress refuses an addition before any password is sent to the server.
-func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) (list []model.Refusal) {
+// hasData reports whether a member had data at its last reading. s may be nil.
+func hasData(s *assess.Server) bool {
+	return s.WasRead() && s.Record.Cloning == nil && !s.Executed.Empty() && !s.IsEmpty()
+}
+
+// refuseAddress refuses an addition before any password is sent to the server. If a member cannot
+// be read, only the login of the request can show whether an empty server has replaced it.
+func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation, hasLogin bool) (list []model.Refusal) {
 	a := op.Server
 	state := o.Ports.Consensus.State()
 	known, of := c.Server(c.Resolve(a)), o.Observer.ClusterOf(a)
-	hasData := known.WasRead() && known.Record.Cloning == nil && !known.Executed.Empty() && !known.IsEmpty()
+	isInUse := hasData(known) && (known.Fresh() || !hasLogin)
 	switch {
 	case c.Primary.IsGroupMember():
 		return []model.Refusal{*c.Primary.RefuseGroupMember()}
@@ -399,7 +408,7 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation) (list
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
 		list = append(list, *refuse.AdmissionWithoutPrimary(a))
 	}
-	if known != nil && (known == c.Primary || known.Addr != a || hasData) {
+	if known != nil && (known == c.Primary || known.Addr != a || isInUse) {
 		return append(list, *refuse.AlreadyMember(a, o.cluster))
 	}
 	if !o.Config.Current().Lists(a) {

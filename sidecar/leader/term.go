@@ -50,7 +50,7 @@ func New(deps Dependencies, number uint64) *Term {
 	t.survey = &survey.Survey{
 		Config: deps.Config, Ledger: deps.Ports.Consensus, Observer: deps.Observer, Evidence: t.Evidence,
 		Clock: deps.Ports.Clock, Peer: func(name string) survey.Peer { return deps.Ports.Peer(name) }, Tests: deps.Tests,
-		Activity: t.activity,
+		Activity: t.activity, MissingUsers: deps.MissingUsers,
 		Troubles: deps.Problems, Publications: t.publications, Asking: make(async.Limit, survey.MaxParallelRequests),
 		Log: deps.Log,
 	}

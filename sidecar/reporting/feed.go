@@ -117,7 +117,8 @@ func (v feedView) routes(name string, has peer.Position) (r peer.Routes, isNew b
 	}
 	switch {
 	case has.Fleet != r.Fleet || has.Index < v.specsAt:
-		r.Specs = &ledger.Specs{Version: v.state.Specs.Version, Clusters: map[string]policy.Cluster{}}
+		r.Specs = &ledger.Specs{Version: v.state.Specs.Version, Clusters: map[string]policy.Cluster{},
+			Trusted: v.state.Specs.Trusted}
 		r.Retired = v.state.Retired
 		for cluster, spec := range v.state.Specs.Clusters {
 			if add(cluster); n.Serves(cluster) {

@@ -34,7 +34,7 @@ type Subject struct {
 }
 
 // Subjects returns all subjects.
-func Subjects() []Subject { return slices.Concat(shared, findings, checks, refusals) }
+func Subjects() []Subject { return slices.Concat(shared, findings, checks, setups, refusals) }
 
 var (
 	byFinding = indexBy(func(s Subject) string { return s.Finding })

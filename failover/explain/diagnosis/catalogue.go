@@ -87,7 +87,7 @@ func Catalogue() []Problem { return slices.Clone(allProblems) }
 
 var allProblems = slices.Concat(primaryProblems, heartbeatProblems, replicationProblems,
 	semiSyncProblems, intermediateProblems, writerProblems, identityProblems, replicaProblems, rejoinProblems,
-	routingProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
+	routingProblems, userProblems, clientProblems, publicationProblems, structureProblems, outsideProblems, upstreamProblems,
 	strangerProblems, pauseProblems, doubtProblems)
 
 // Explain finds a problem of the catalogue by its code.

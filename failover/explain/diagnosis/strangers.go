@@ -61,7 +61,7 @@ var strangerProblems = []Problem{
 func proposeAdmission(c *assess.Cluster, h hit) []advice.Action {
 	how := "run `remora server add " + c.Snapshot.Cluster + " " + h.server.ShellWord() + "`"
 	if c.HasAllowList {
-		how = "add it to discovery.allow on each voter, and run `remora config reload`"
+		how += " on a voter, or add it to discovery.allow on each voter"
 	}
 	return []advice.Action{read(serversPage+"#a-replica-that-is-not-a-member", h.server).Saying("If it should be a "+
 		"read-only member that serves reads, %s. Otherwise, add a rule with `ignore: true` to policy.servers.", how)}

@@ -29,7 +29,7 @@ var (
 		"install the version of the primary")
 	NewServerPassword = ofServer("log_in",
 		"Remora could not log in to {server} after its restart: {sessions_refused}",
-		"add its public key to mysql.public_keys on each node, or verify TLS")
+		"run the command on a voter, and accept the key when it asks. Or use mysql.public_keys, or verify TLS")
 	NewServerHasReplicas = ofServer("replicas", "other servers replicate from {server}",
 		"choose another server")
 	CloneUnsupported = ofServer("clone", "{why}",

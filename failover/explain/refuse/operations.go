@@ -184,7 +184,7 @@ var (
 	AlreadyMember = ofServer("target", "{server} is already a server of cluster {cluster}",
 		"to replace its data, run `remora server rejoin {cluster} {server} --clone`")
 	NotAllowed = ofServer("target", "the configuration file on {node} does not allow {server} to receive passwords",
-		"add it to discovery.allow on each voter, and run `remora config reload`")
+		"run the command on a voter, and trust the server when it asks. Or add it to discovery.allow on each voter")
 	NoReplicationAccount = ofServer("replication_account",
 		"Remora has no account with which {server} could replicate",
 		"set mysql.replication_user and its password")

@@ -220,6 +220,9 @@ type Proxy struct {
 	Users []string `json:"users,omitempty"`
 	// RuleUsers are the further users whose statements a query rule can send to the cluster, sorted.
 	RuleUsers []string `json:"rule_users,omitempty"`
+	// MissingUsers are some users of the cluster that other proxies have and this one lacks, sorted.
+	// Only the leader sets them.
+	MissingUsers []string `json:"missing_users,omitempty"`
 	// OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
 	// those of the cluster.
 	OtherHostgroups []int `json:"other_hostgroups,omitempty"`

@@ -45,6 +45,8 @@ type Survey struct {
 	Peer     func(name string) Peer
 	Tests    *preflight.Tests
 	Troubles func() []string // of this node
+	// MissingUsers returns the users that the proxies of a cluster lack, by node. It may be nil.
+	MissingUsers func(cluster string) map[string][]string
 	// Publications returns the state of a cluster's data in each store.
 	Publications func(cluster string) []topology.Publication
 	Asking       async.Limit // simultaneous requests to other nodes
@@ -86,6 +88,7 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 			Stopped: cl.Stopped().WithoutHookTexts(), NextID: cl.NextID()},
 		Samples: model.Samples{Upstream: model.Upstream{Upstream: spec.Upstream}},
 	}
+	s.addMissingUsers(&c.Snapshot)
 	c.KeepsSettings, c.AwaitsConsent = state.Keeping(cluster)
 	for _, r := range cl.Recoveries {
 		if r.NeedsReview() {
@@ -95,6 +98,18 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 	separateConsumers(&c, &cl, spec.Seeds)
 	ResolveNames(&c)
 	return c
+}
+
+func (s *Survey) addMissingUsers(snapshot *topology.Snapshot) {
+	const most = 20
+	if s.MissingUsers == nil {
+		return
+	}
+	missing := s.MissingUsers(snapshot.Cluster)
+	for n := range snapshot.Proxies {
+		users := missing[snapshot.Proxies[n].Node]
+		snapshot.Proxies[n].MissingUsers = users[:min(len(users), most)]
+	}
 }
 
 // servers merges all views of a cluster's servers.

@@ -1,0 +1,98 @@
+package api
+
+import (
+	"context"
+
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// The endpoints about the servers that may receive passwords.
+var (
+	CheckServers = define(Endpoint{Pattern: "POST /v1/servers/check", Role: "admin",
+		Summary: "Read the keys of new servers, and test the login", Request: CheckRequest{}, Reply: CheckReply{}})
+	ListTrusted = define(Endpoint{Pattern: "GET /v1/trusted", Role: "read",
+		Summary: "List the trusted servers", Reply: []policy.TrustedServer{}})
+	TrustServers = define(Endpoint{Pattern: "POST /v1/trusted", Role: "admin",
+		Summary: "Trust servers; needs the certificate of a node", Request: TrustRequest{}})
+	DistrustServer = define(Endpoint{Pattern: "POST /v1/trusted/remove", Role: "admin",
+		Summary: "Remove a trusted server, or one of its keys", Request: DistrustRequest{}})
+)
+
+// CheckRequest asks the leader to examine servers before they are added.
+type CheckRequest struct {
+	// Servers are their addresses.
+	Servers []topology.Addr `json:"servers"`
+	// Cluster is the cluster to which they are added; empty for a new one.
+	Cluster string `json:"cluster,omitempty"`
+	// Account is the entry of mysql.accounts for a new cluster.
+	Account string `json:"account,omitempty"`
+	// LogIn tests the login. Otherwise the leader reads the keys.
+	LogIn bool `json:"log_in,omitempty"`
+	// Trust are servers that the leader trusts during this request. That needs a node's certificate.
+	Trust []policy.TrustedServer `json:"trust,omitempty"`
+	By    string                 `json:"by,omitempty"`
+}
+
+// CheckReply is the result of a [CheckRequest].
+type CheckReply struct {
+	// Servers have the order of the request.
+	Servers []ServerCheck `json:"servers"`
+	// WhyNoTrust is the reason why this caller cannot trust a server now; empty if it can.
+	WhyNoTrust string `json:"why_no_trust,omitempty"`
+}
+
+// ServerCheck is what the leader has found at one address.
+type ServerCheck struct {
+	// Server is the address.
+	Server topology.Addr `json:"server"`
+	// Error is why the key could not be read, or why the login has failed or would fail later.
+	Error string `json:"error,omitempty"`
+	// IsListed is true if a file or an earlier command lets this address receive passwords.
+	IsListed bool `json:"is_listed"`
+	// Key is the key that the server presents, if it has one.
+	Key policy.ServerKey `json:"key,omitzero"`
+	// NeedsKey is true if the server does not get the password until Key is trusted.
+	NeedsKey bool `json:"needs_key,omitempty"`
+	// IsMember is true if the address belongs to the cluster. After a login, the server must also be
+	// the one that the cluster knows there.
+	IsMember bool `json:"is_member,omitempty"`
+	// Related are the source and the replicas that the server names after a login.
+	Related []topology.Addr `json:"related,omitempty"`
+}
+
+// TrustRequest lets servers receive passwords.
+type TrustRequest struct {
+	// Servers are added to the trusted ones. Keys are added to those that a server has.
+	Servers []policy.TrustedServer `json:"servers"`
+	By      string                 `json:"by,omitempty"`
+}
+
+// DistrustRequest removes a trusted server, or one of its keys.
+type DistrustRequest struct {
+	// Server is its address.
+	Server topology.Addr `json:"server"`
+	// Fingerprint selects one key. The last key removes the server too.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	By          string `json:"by,omitempty"`
+}
+
+// CheckServers reads the keys of servers, or tests the login.
+func (c *Client) CheckServers(ctx context.Context, r CheckRequest) (reply CheckReply, err error) {
+	return reply, c.call(ctx, CheckServers.at(), r, &reply)
+}
+
+// Trusted lists the trusted servers.
+func (c *Client) Trusted(ctx context.Context) (list []policy.TrustedServer, err error) {
+	return list, c.call(ctx, ListTrusted.at(), nil, &list)
+}
+
+// Trust lets servers receive passwords. The client must have a node's certificate, and no token.
+func (c *Client) Trust(ctx context.Context, r TrustRequest) error {
+	return c.call(ctx, TrustServers.at(), r, nil)
+}
+
+// Distrust removes a trusted server, or one of its keys.
+func (c *Client) Distrust(ctx context.Context, r DistrustRequest) error {
+	return c.call(ctx, DistrustServer.at(), r, nil)
+}

@@ -1,0 +1,149 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// maxSetupFindings limits the findings of one check. An empty ProxySQL lacks every user.
+const maxSetupFindings = 30
+
+const intendedDifference = " If that is intended, declare it in proxysql.compare; see docs/operate/proxies.md."
+
+// setupChecks are the checks of what operators have put into the proxies.
+var setupChecks = []Check{
+	{Name: "proxy_users_differ", look: differences(missingUser, otherPassword, saltedPassword, otherSettings)},
+	{Name: "proxy_rules_differ", look: differences(otherRule)},
+	{Name: "proxy_not_compared", look: notCompared},
+	{Name: "proxy_writes", look: misroutedWrites},
+	{
+		Name: "reader_weights",
+		look: func(f *Facts, found *hits) {
+			for _, c := range f.Clusters {
+				for _, w := range c.LowWeights {
+					severity := diagnostics.Warning
+					if w.Server == c.Writer {
+						severity = diagnostics.Hint
+					}
+					found.at(c.Name, string(w.Server))(severity, w.Remedy(), "%s", w.Describe(w.Server == c.Writer))
+				}
+			}
+		},
+	},
+}
+
+func differences(kinds ...differenceKind) func(*Facts, *hits) {
+	return func(f *Facts, found *hits) {
+		list := xslices.Filter(compareProxies(f.Setups, f.Hostgroups), func(d difference) bool {
+			return slices.Contains(kinds, d.kind) && (len(d.clusters) == 0 || slices.ContainsFunc(d.clusters, f.has))
+		})
+		slices.SortStableFunc(list, func(a, b difference) int { return int(a.kind - b.kind) })
+		for n, d := range list[:min(len(list), maxSetupFindings)] {
+			severity, cluster := diagnostics.Warning, ""
+			advice := "Make the row equal on all proxies, then load the users to runtime and save them to disk."
+			switch d.kind {
+			case saltedPassword:
+				severity, advice = diagnostics.Hint, "Store the same hash on all proxies."
+			case otherRule:
+				advice = "Make the rule equal on all proxies, then load the rules to runtime and save them to disk."
+			case missingUser, otherPassword, otherSettings:
+			}
+			if len(d.clusters) == 1 {
+				cluster = d.clusters[0]
+			}
+			more := phrase.When(n == maxSetupFindings-1 && len(list) > n+1, "; %d more differences are not shown", len(list)-n-1)
+			found.at(cluster, proxiesOf(d.nodes))(severity, advice+intendedDifference, "%s%s", d.sentence, more)
+		}
+	}
+}
+
+func (f *Facts) has(cluster string) bool {
+	return slices.ContainsFunc(f.Clusters, func(c Cluster) bool { return c.Name == cluster })
+}
+
+func proxiesOf(nodes []string) string {
+	if len(nodes) == 1 {
+		return proxyOf(Node{Name: nodes[0]})
+	}
+	return fmt.Sprintf("%d proxies", len(nodes))
+}
+
+// notCompared says what the comparison lacks, so that its silence is not taken for good news.
+func notCompared(f *Facts, found *hits) {
+	if len(f.Setups) < 2 {
+		return
+	}
+	nodes := map[string][]string{} // by sentence
+	for _, p := range f.Setups {
+		isReported := slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Name == p.Node && !n.hasProxy() })
+		sentence := ""
+		switch {
+		case p.Setup == nil && !isReported:
+			sentence = "the users and rules were not compared: " + p.Error
+		case p.Setup != nil && len(p.Users) > 0 && p.Users[0].Password == "":
+			sentence = "the passwords were not compared, because proxysql.admin is not on loopback, and has no TLS"
+		default:
+			continue
+		}
+		nodes[sentence] = append(nodes[sentence], p.Node)
+	}
+	sentences := slices.Sorted(maps.Keys(nodes))
+	for _, sentence := range sentences[:min(len(sentences), maxSetupFindings)] {
+		found.at("", proxiesOf(nodes[sentence]))(diagnostics.Hint, "Compare them by hand, or correct the cause.", "on %s, %s",
+			someNodes(nodes[sentence]), sentence)
+	}
+}
+
+// misroutedWrites reports the users whose writes go to a reader hostgroup, or to no server. For
+// voters, proxy_users reports a wrong default hostgroup.
+func misroutedWrites(f *Facts, found *hits) {
+	type problem struct{ cluster, sentence string }
+	var list []problem
+	nodes, readers, writers := map[problem][]string{}, map[int]string{}, map[int]bool{}
+	for name, hg := range f.Hostgroups {
+		readers[hg.Reader], writers[hg.Writer] = name, true
+	}
+	for _, p := range f.Setups {
+		if p.Setup == nil {
+			continue
+		}
+		for _, u := range p.Users {
+			w := u.Writes
+			if w == nil || writers[w.Group] || (w.Rule == nil && !p.IsAgent) {
+				continue
+			}
+			x, by := problem{cluster: readers[w.Group]}, "its default_hostgroup"
+			isWrong := f.has(x.cluster) || (x.cluster == "" && w.IsEmpty)
+			if !isWrong || matchesAny(p.Declared.ReadOnlyUsers, u.Name) {
+				continue
+			}
+			if w.Rule != nil {
+				by = fmt.Sprintf("query rule %d", *w.Rule)
+			}
+			x.sentence = fmt.Sprintf("the writes of user %s cannot reach the primary: %s sends INSERT, UPDATE and DELETE "+
+				"to hostgroup %d, which has %s", u.Name, by, w.Group, cmp.Or(phrase.When(x.cluster == "", "no servers"), "the readers"))
+			if nodes[x] == nil {
+				list = append(list, x)
+			}
+			nodes[x] = append(nodes[x], p.Node)
+		}
+	}
+	for _, x := range list[:min(len(list), maxSetupFindings)] {
+		found.at(x.cluster, proxiesOf(nodes[x]))(diagnostics.Warning, "Send only reads there, for example with "+
+			"match_digest = '^SELECT'. If this user never writes, list it in proxysql.compare.read_only_users.", "%s%s", x.sentence,
+			phrase.When(len(nodes[x]) > 1, " (on %s)", someNodes(nodes[x])))
+	}
+}
+
+// onlyReads reports whether a node has declared that a user never writes.
+func (f *Facts) onlyReads(node, user string) bool {
+	return slices.ContainsFunc(f.Setups, func(p NodeSetup) bool {
+		return p.Node == node && p.Setup != nil && matchesAny(p.Declared.ReadOnlyUsers, user)
+	})
+}
