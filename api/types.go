@@ -243,6 +243,8 @@ type RecoveryReply struct {
 	DirectUsers []string `json:"direct_users,omitempty"`
 	// Transactions are the sessions with a transaction that is at least one second old.
 	Transactions []string `json:"transactions,omitempty"`
+	// Warnings describe consequences that the operator should know. Only a dry run sets this field.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // CancelRequest asks to cancel the running recovery, and to pause the cluster.
