@@ -283,7 +283,7 @@ var sicknesses = []sick{
 // Each problem must give exactly one finding, with its place, reason and solution.
 func TestEachProblemIsReported(t *testing.T) {
 	seen, fixed := map[string]bool{}, map[string]bool{}
-	for _, s := range sicknesses {
+	for _, s := range slices.Concat(sicknesses, setupSicknesses) {
 		t.Run(s.check+" "+s.says, func(t *testing.T) {
 			seen[s.check] = true
 			f := well()

@@ -87,3 +87,39 @@ func TestTheOutputOfAHookStaysInItsBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestAReportBeginsWithItsOwnIncident(t *testing.T) {
+	in := incident()
+	at := in.Recovery.Intent.At
+	other := func(id string, after time.Duration) model.Recovery {
+		r := incident().Recovery
+		r.Intent.ID, r.Intent.At, r.Intent.LastWritable = id, at.Add(after), at.Add(after-time.Second)
+		r.RoutedAt, r.WritesOpenedAt, r.EndedAt = at.Add(after), at.Add(after), at.Add(after+time.Second)
+		return r
+	}
+	dead := func(after time.Duration, text string) event.Event {
+		return event.Event{At: at.Add(after), Cluster: "main", Kind: event.FindingAppeared, Code: "DeadMaster", Server: "a:3306", Message: text}
+	}
+	in.History = []model.Recovery{other("main-1", -48*time.Hour), other("main-14", -time.Hour), other("main-15", -time.Minute),
+		in.Recovery, other("main-17", time.Minute)}
+	in.Events = []event.Event{
+		dead(-61*time.Second, "earlier death"), {At: at.Add(-30 * time.Second), By: "ann", Message: "a fix"},
+		dead(-time.Second, "this death"), {At: at.Add(10 * time.Second), Cluster: "main", Message: "a rejoin"},
+		dead(58*time.Second, "later death"),
+	}
+	r := New(in)
+	var timeline []string
+	for _, e := range r.Timeline {
+		timeline = append(timeline, e.Text)
+	}
+	if timeline[0] != "this death" || timeline[len(timeline)-1] != "a rejoin" {
+		t.Errorf("the timeline: %q", timeline)
+	}
+	if len(r.Earlier) != 2 || !strings.HasPrefix(r.Earlier[0], "main-15") || !strings.HasPrefix(r.Earlier[1], "main-14") {
+		t.Errorf("the earlier recoveries: %q", r.Earlier)
+	}
+	var b strings.Builder
+	if err := r.Markdown(&b); err != nil || strings.Count(b.String(), "a fix") != 1 || strings.Contains(b.String(), "earlier death") {
+		t.Errorf("%v\n%s", err, b.String())
+	}
+}

@@ -208,7 +208,9 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	must(t, unprepared.Primary().Exec(ctx, "DROP USER "+lab.RemoraUser.Name))
 	c.useOwnAccount(other.Primary(), "shop")
 	c.step("add a cluster", func() {
-		c.run("cluster add other --observe --seed "+unprepared.Primary().Addr, "rejects Remora's login")
+		add := "cluster add other --observe --seed " + unprepared.Primary().Addr
+		remoraOn(t, ctx, f, 1, "", strings.Fields(add+" --dry-run")...).want(t, 3, "cannot log in to")
+		c.run(add+" --force", "rejects Remora's login")
 		c.run("cluster remove other --yes", "remove")
 		c.run("cluster add shop --account shop --durability async --writer-hostgroup 30 --reader-hostgroup 40 --seed "+
 			other.Primary().Addr, "add")

@@ -192,7 +192,7 @@ func (c *cluster) runApplication() {
 // upgradeEverything changes the clusters, a policy, the users and the version together.
 func (c *cluster) upgradeEverything() {
 	c.kubectl("scale --replicas=3 deployment/remora-proxy") // Helm 4 does not overwrite what kubectl has set
-	c.remora("cluster add manual --seed db-8.db:3306 --observe")
+	c.remora("cluster add manual --seed db-8.db:3306 --observe --force")
 	tag := cmp.Or(os.Getenv("REMORA_NEXT_TAG"), remoraImage[strings.LastIndex(remoraImage, ":")+1:])
 	must(c.t, c.upgrade("--wait", "--set-string=image.tag="+tag, "--set=config.clusters.main.policy.max_failover_time=47s",
 		"--set=config.clusters.second.seeds={db-9.db:3306}",

@@ -197,6 +197,9 @@ func TestAnalyze(t *testing.T) {
 		{"a proxy that someone else changed", three().Proxy("s2", func(p *topology.Proxy) {
 			p.Drift = []string{"a:3306 in hostgroup 1"}
 		}), []string{"ProxyDrift"}},
+		{"a proxy that lacks a user", three().Proxy("s2", func(p *topology.Proxy) {
+			p.MissingUsers = []string{"billing"}
+		}), []string{"ProxyLacksUser"}},
 		{"a proxy that someone else manages", three().Proxy("s2", func(p *topology.Proxy) {
 			p.Conflict = "mysql_replication_hostgroups (1,2)"
 		}), []string{"ProxyConflict"}},
