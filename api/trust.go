@@ -54,8 +54,8 @@ type ServerCheck struct {
 	Key policy.ServerKey `json:"key,omitzero"`
 	// NeedsKey is true if the server does not get the password until Key is trusted.
 	NeedsKey bool `json:"needs_key,omitempty"`
-	// IsMember is true if the address belongs to the cluster. After a login, the server must also be
-	// the one that the cluster knows there.
+	// IsMember is true if the address belongs to the cluster. After a login, the server must also
+	// have data, and not be another one than the cluster knows there.
 	IsMember bool `json:"is_member,omitempty"`
 	// Related are the source and the replicas that the server names after a login.
 	Related []topology.Addr `json:"related,omitempty"`

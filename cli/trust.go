@@ -240,7 +240,7 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 	failed := xslices.Filter(found, func(c api.ServerCheck) bool { return c.Error != "" })
 	if len(failed) > 0 && !isForced {
 		return exitWith(exitRefused, n.explain(fmt.Errorf("cluster %s was not added, because Remora cannot log in to %s\n%s\n"+
-			"Remora's accounts must exist on that cluster; see docs/operate/configure.md#add-a-cluster. To add it while a "+
+			"Remora's accounts must exist on that cluster; see docs/operate/servers.md#add-a-cluster. To add it while a "+
 			"seed is down, use --force", name, describeServers(failed),
 			xslices.Join(failed, "\n", func(c api.ServerCheck) string { return fmt.Sprintf("- %s: %s", c.Server, c.Error) }))))
 	}

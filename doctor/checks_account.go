@@ -17,9 +17,9 @@ import (
 const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
-const verifyAdvice = "On every node, set `mysql.tls.mode` to `verify` and set mysql.tls.ca. Alternatively, add the " +
-	"server's public key, public_key.pem in its data directory, to the mysql.public_keys file on every node. Then run " +
-	"`remora config reload` on each. See docs/reference/privileges.md."
+const verifyAdvice = "Run `remora server add CLUSTER HOST:PORT` on a voter, and accept the server's key. Alternatively, " +
+	"add that key to the mysql.public_keys file, or set `mysql.tls.mode` to `verify` with mysql.tls.ca, on every node. See " +
+	"docs/reference/privileges.md."
 
 // tlsFailure matches the errors of Go's crypto/tls and crypto/x509.
 var tlsFailure = regexp.MustCompile(`\b(tls|x509): `)
@@ -131,8 +131,9 @@ var accountChecks = []Check{
 		look: func(f *Facts, found *hits) {
 			servers(func(_ *Cluster, s *Server, add adder) {
 				if s.WithholdPasswords {
-					add(diagnostics.Warning, "If this is your server, add it to discovery.allow on each node, and run `remora "+
-						"config reload`.", "Remora sends this server no password, because neither discovery.allow nor the seeds "+
+					add(diagnostics.Warning, "If this is your server, trust it with `remora server add` on a voter, or add it to "+
+						"discovery.allow on each node.", "Remora sends this server no password, because it is not trusted, and neither "+
+						"discovery.allow nor the seeds "+
 						"in this node's file list it. It cannot be cloned, and cannot become a replica after it was the primary")
 				}
 			})(f, found)

@@ -114,8 +114,7 @@ func (s *Sidecar) CheckServers(ctx context.Context, r api.CheckRequest, mayTrust
 		// The checks of another request may assume more, so the answer comes from the ledger.
 		trusted, isTrusted := state.Specs.Trusted.Find(a)
 		record := state.Clusters[r.Cluster].Records.Of(a)
-		*check = api.ServerCheck{Server: a, IsListed: isTrusted || cfg.FileLists(a),
-			IsMember: slices.Contains(state.Clusters[r.Cluster].Servers, a)}
+		*check = api.ServerCheck{Server: a, IsListed: isTrusted || cfg.FileLists(a), IsMember: isMember(state, r.Cluster, a)}
 		if mayContact := cfg.Allows(a) || cfg.Lists(a); !mayContact && (r.LogIn || !mayTrust) {
 			check.Error = fmt.Sprintf("discovery.allow on %s does not cover it, and it is not trusted", s.cfg.Node)
 			continue
@@ -137,6 +136,12 @@ func (s *Sidecar) CheckServers(ctx context.Context, r api.CheckRequest, mayTrust
 	}
 	checking.Wait()
 	return reply, nil
+}
+
+// isMember includes the seeds of a cluster that Remora could not read yet.
+func isMember(state *ledger.State, cluster string, a topology.Addr) bool {
+	c := state.Clusters[cluster]
+	return slices.Contains(c.Servers, a) || (c.Route.Epoch == 0 && slices.Contains(state.Spec(cluster).Seeds, a))
 }
 
 func readKey(ctx context.Context, check *api.ServerCheck, settings session.Config, trusted []policy.ServerKey) {
@@ -161,6 +166,6 @@ func noteLogin(check *api.ServerCheck, found doctor.Server, known topology.Ident
 		check.Error = cmp.Or(found.Error, "after its next start it would not get the password, because "+found.SessionsRefused)
 	}
 	hasData := found.State != nil && !found.State.Executed.Empty()
-	check.IsMember = check.IsMember && hasData && !known.IsZero() && known.Matches(found.State)
+	check.IsMember = check.IsMember && hasData && known.Matches(found.State)
 	check.Related = xslices.Filter(reportedBy(found.State), func(a topology.Addr) bool { return a != "" })
 }

@@ -59,7 +59,7 @@ var checks = []Subject{
 		Check:   "discovery",
 		Meaning: "A server's address does not match discovery.allow, or that list is empty.",
 		Why: "A client that registers as a replica can report a false address, so Remora contacts only addresses " +
-			"that match discovery.allow. It sends passwords only to these and to the seeds in its own file.",
+			"that match discovery.allow. It sends passwords only to these, to its own seeds and to trusted servers.",
 		Remedy: "If the address belongs to one of your servers, add it to discovery.allow. Otherwise stop the " +
 			"client that registers as a replica with this address.",
 	},

@@ -291,7 +291,7 @@ var findings = []Subject{
 		Finding: "UnlistedReplica",
 		Meaning: "A server or a program has registered as a replica, but is not a member. Remora does not change " +
 			"it, sends it no reads, and does not move it in a failover.",
-		Remedy: "To make it a member, list it in discovery.allow. If that list is empty, run `remora server add`. " +
+		Remedy: "To make it a member, run `remora server add` on a voter, or list it in discovery.allow. " +
 			"To end this report, add a rule with `ignore: true` to policy.servers.",
 	},
 	{
