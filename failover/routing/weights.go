@@ -19,7 +19,8 @@ const lowWeightFactor = 5
 // about to become the primary, or empty. Agents do not report their rows.
 func LowWeights(c *assess.Cluster, next topology.Addr) (list []model.LowWeight) {
 	isAlways := c.Policy.Readers.Writer == policy.WriterAlways
-	readers := xslices.Filter(c.Snapshot.Route.Servers, func(a topology.Addr) bool {
+	servers := xslices.Map(c.Servers, func(s *assess.Server) topology.Addr { return s.Addr })
+	readers := xslices.Filter(servers, func(a topology.Addr) bool {
 		return (a == c.PrimaryAddr || c.Snapshot.Route.Serves(a)) && (a != next || isAlways)
 	})
 	for _, p := range c.Snapshot.Proxies {

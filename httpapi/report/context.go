@@ -92,5 +92,7 @@ func (in *Incident) addEntries(out *Report) {
 			out.Timeline = append(out.Timeline, e)
 		}
 	}
-	slices.SortStableFunc(out.Timeline, func(a, b Entry) int { return a.At.Compare(b.At) })
+	for _, entries := range [][]Entry{out.Timeline, out.Before, out.Manual} {
+		slices.SortStableFunc(entries, func(a, b Entry) int { return a.At.Compare(b.At) })
+	}
 }

@@ -121,7 +121,7 @@ func (p place) textLimit() int {
 	switch {
 	case p.kind == reflect.TypeFor[topology.Addr]():
 		return 255
-	case regexp.MustCompile(`\.queries\.|\.lag_query$|\.ca$`).MatchString(p.path):
+	case regexp.MustCompile(`\.queries\.|\.lag_query$|\.ca$|\.pem$`).MatchString(p.path):
 		return 65536
 	}
 	return 1000

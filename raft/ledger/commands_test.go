@@ -112,6 +112,8 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 		},
 		func() any { return &Resume{Cluster: p.pick("", "main")} },
 		func() any { return &RevokeToken{Name: p.pick("t1", "t2", "t3")} },
+		func() any { return trusting(p.addr(), p.pick("AA", "BB")) },
+		func() any { return &Distrust{Server: p.addr(), Fingerprint: p.pick("", "AA")} },
 		p.recordEvents,
 		func() any { return &Expire{} },
 	}

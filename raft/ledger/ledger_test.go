@@ -155,6 +155,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.AddToken = op
 	case *RevokeToken:
 		cmd.RevokeToken = op
+	case *Trust:
+		cmd.Trust = op
+	case *Distrust:
+		cmd.Distrust = op
 	case *Identify:
 		cmd.Identify = op
 	case *RecordEvents:
