@@ -50,7 +50,8 @@ var setupSicknesses = []sick{
 	{"proxy_writes", diagnostics.Warning, "web's proxy", "hostgroup 7, which has no servers", "",
 		onThird(func(p *NodeSetup) { p.Users[0].Writes = &Destination{Group: 7, IsEmpty: true} })},
 	{"reader_weights", diagnostics.Warning, "b:3306", "has the reader weight 1 on n1", "", func(f *Facts) {
-		f.Clusters[0].LowWeights = []model.LowWeight{{Server: "b:3306", Weight: 1, Other: "c:3306", OtherWeight: 9, Nodes: []string{"n1"}}}
+		f.Clusters[0].LowWeights = []model.LowWeight{{Server: "b:3306", Weight: 1,
+			Other: "c:3306", OtherWeight: 9, Nodes: []string{"n1"}}}
 	}},
 }
 

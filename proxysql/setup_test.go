@@ -34,13 +34,15 @@ func TestTheSetupHasFingerprintsAndTheDestinationOfWrites(t *testing.T) {
 			return u.Password
 		}
 		plain := with("password")
-		if hashed, other := with("*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19"), with("unusual-secret"); hashed != plain || other == plain {
+		if hashed, other := with("*2470C0C06DEE42FD1618BB99005ADCA2EC9D1E19"), with("unusual-secret"); hashed != plain ||
+			other == plain {
 			t.Errorf("the fingerprints of a password, its hash and another one: %s, %s, %s", plain, hashed, other)
 		}
 		s, keyed := read("key")
 		_, otherKey := read("other")
 		_, keyless := read("")
-		if raw, _ := json.Marshal(s); strings.Contains(string(raw), "unusual") || otherKey.Password == keyed.Password || keyless.Password != "" {
+		if raw, _ := json.Marshal(s); strings.Contains(string(raw), "unusual") ||
+			otherKey.Password == keyed.Password || keyless.Password != "" {
 			t.Errorf("the fingerprint does not depend on the key: %s, %+v, %+v", raw, otherKey, keyless)
 		}
 

@@ -35,13 +35,14 @@ type LoginCheck struct {
 // CheckLogins logs in to the seeds and to all servers that replicate with them. Servers that were
 // not checked when ctx ends have an error.
 func CheckLogins(ctx context.Context, cfg *config.Config) ([]LoginCheck, error) {
+	cfg = cfg.Trusting(knownSpecs(cfg).Trusted)
 	names := slices.Sorted(maps.Keys(cfg.Clusters))
 	found := make([][]LoginCheck, len(names))
 	slots := make(chan struct{}, maxExaminations)
 	var checking sync.WaitGroup
 	defer checking.Wait()
 	for i, name := range names {
-		adapter, err := cfg.MySQL.For(cfg.Clusters[name].Account).Adapter(cfg.Clusters[name].Policy.Detection, cfg.Lists)
+		adapter, err := cfg.Login(cfg.MySQL.For(cfg.Clusters[name].Account), cfg.Clusters[name].Policy.Detection)
 		if err != nil {
 			return nil, err
 		}

@@ -42,7 +42,7 @@ const (
 // setups contains what one leader knows. It is safe for concurrent use.
 type setups struct {
 	// key is for the fingerprints of passwords. It is random, so that it reveals nothing about the
-	// fleet's secret, which agents do not have. Only sidecars get it, and no API returns a fingerprint.
+	// fleet's secret, which agents do not have. Only sidecars get it, and no user gets a fingerprint.
 	key     string
 	missing atomic.Pointer[map[string]map[string][]string] // see [doctor.MissingUsers]
 

@@ -16,7 +16,6 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql"
-	"github.com/remora-ha/remora/mysql/login"
 	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -54,7 +53,7 @@ func checkKeys(servers []policy.TrustedServer) error {
 			return fmt.Errorf("%w: each trusted server needs an address (host:port)", api.ErrBadInput)
 		}
 		for _, k := range server.Keys {
-			switch fingerprint, err := login.Fingerprint(k.PEM); {
+			switch fingerprint, err := session.Fingerprint(k.PEM); {
 			case err != nil:
 				return fmt.Errorf("%w: the key of %s: %w", api.ErrBadInput, server.Server, err)
 			case fingerprint != k.Fingerprint:

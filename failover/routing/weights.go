@@ -46,7 +46,9 @@ func LowWeights(c *assess.Cluster, next topology.Addr) (list []model.LowWeight) 
 
 // weightIn returns the weight that a server has as a reader in a proxy, or gets there.
 func weightIn(c *assess.Cluster, p *topology.Proxy, a topology.Addr) int {
-	row, isReported := xslices.Find(p.Rows, func(r topology.Row) bool { return !r.Writer && serverOf(&c.Snapshot, r.Name, nil) == a })
+	row, isReported := xslices.Find(p.Rows, func(r topology.Row) bool {
+		return !r.Writer && serverOf(&c.Snapshot, r.Name, nil) == a
+	})
 	if !isReported {
 		row.Weight = 1 // a proxy reports no row that has only default values
 	}

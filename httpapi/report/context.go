@@ -17,13 +17,17 @@ import (
 // others returns the other recoveries of the cluster.
 func (in *Incident) others() []model.Recovery {
 	own := &in.Recovery.Intent
-	return xslices.Filter(in.History, func(r model.Recovery) bool { return r.Intent.Cluster == own.Cluster && r.Intent.ID != own.ID })
+	return xslices.Filter(in.History, func(r model.Recovery) bool {
+		return r.Intent.Cluster == own.Cluster && r.Intent.ID != own.ID
+	})
 }
 
 // earlier returns the recoveries before the incident, the newest first.
 func (in *Incident) earlier() []model.Recovery {
 	at := in.Recovery.Intent.At
-	list := xslices.Filter(in.others(), func(r model.Recovery) bool { return r.Intent.At.Before(at) && at.Sub(r.Intent.At) <= lookBack })
+	list := xslices.Filter(in.others(), func(r model.Recovery) bool {
+		return r.Intent.At.Before(at) && at.Sub(r.Intent.At) <= lookBack
+	})
 	slices.SortFunc(list, func(a, b model.Recovery) int { return b.Intent.At.Compare(a.Intent.At) })
 	return list
 }

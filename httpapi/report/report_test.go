@@ -98,7 +98,8 @@ func TestAReportBeginsWithItsOwnIncident(t *testing.T) {
 		return r
 	}
 	dead := func(after time.Duration, text string) event.Event {
-		return event.Event{At: at.Add(after), Cluster: "main", Kind: event.FindingAppeared, Code: "DeadMaster", Server: "a:3306", Message: text}
+		return event.Event{At: at.Add(after), Cluster: "main", Kind: event.FindingAppeared, Code: "DeadMaster",
+			Server: "a:3306", Message: text}
 	}
 	in.History = []model.Recovery{other("main-1", -48*time.Hour), other("main-14", -time.Hour), other("main-15", -time.Minute),
 		in.Recovery, other("main-17", time.Minute)}
@@ -119,7 +120,8 @@ func TestAReportBeginsWithItsOwnIncident(t *testing.T) {
 		t.Errorf("the earlier recoveries: %q", r.Earlier)
 	}
 	var b strings.Builder
-	if err := r.Markdown(&b); err != nil || strings.Count(b.String(), "a fix") != 1 || strings.Contains(b.String(), "earlier death") {
+	if err := r.Markdown(&b); err != nil || strings.Count(b.String(), "a fix") != 1 ||
+		strings.Contains(b.String(), "earlier death") {
 		t.Errorf("%v\n%s", err, b.String())
 	}
 }

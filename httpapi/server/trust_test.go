@@ -78,7 +78,8 @@ func TestOnlyTheCertificateOfANodeTrustsAServer(t *testing.T) {
 			}
 		}
 	}
-	if got := ask(t, callers["a node"].url, "POST", "/v1/config", `{"trust": `+servers+`}`, nil); got.status != http.StatusBadRequest {
+	got := ask(t, callers["a node"].url, "POST", "/v1/config", `{"trust": `+servers+`}`, nil)
+	if got.status != http.StatusBadRequest {
 		t.Errorf("a change with trust that is not stored: %d", got.status)
 	}
 }

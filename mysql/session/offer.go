@@ -42,12 +42,10 @@ func ReadKey(ctx context.Context, addr topology.Addr, cfg *Config) (ServerKey, e
 	mayAsk := !offer.IsMariaDB && (offer.AsksForPasswords || cfg.PublicKeys != "")
 	key := ServerKey{PEM: offer.Key}
 	if mayAsk && !isEncrypted && key.PEM == "" {
-		if key.PEM, err = readRSAKey(ctx, addr); err != nil {
-			return key, err
-		}
+		key.PEM, err = readRSAKey(ctx, addr)
 	}
 	if key.PEM == "" {
-		return key, nil
+		return key, err
 	}
 	key.IsNeeded = mayAsk && cfg.TLS.Mode != TLSVerify && !options.Knows(key.PEM)
 	if key.IsNeeded && isEncrypted && options.Optional && options.HasRSAKey() {
@@ -57,6 +55,9 @@ func ReadKey(ctx context.Context, addr topology.Addr, cfg *Config) (ServerKey, e
 	key.Fingerprint, err = login.Fingerprint(key.PEM)
 	return key, err
 }
+
+// Fingerprint is [login.Fingerprint].
+func Fingerprint(pem string) (string, error) { return login.Fingerprint(pem) }
 
 // readRSAKey tries until the server chooses a plugin with a key, which two of its three have.
 func readRSAKey(ctx context.Context, addr topology.Addr) (string, error) {

@@ -155,6 +155,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.AddToken = op
 	case *RevokeToken:
 		cmd.RevokeToken = op
+	case *Configure:
+		cmd.Configure = op
 	case *Trust:
 		cmd.Trust = op
 	case *Distrust:

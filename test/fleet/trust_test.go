@@ -25,7 +25,8 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 	run := func(line string) output { return remora(t, ctx, f, "", strings.Fields(line)...) }
 	agent, err := f.AddAgent(ctx, "web")
 	must(t, err)
-	for p, rows := range map[*lab.Proxy]string{f.Proxies[0]: "('billing', 'x', 10), ('cron', 'x', 10)", agent.Proxy: "('cron', 'y', 10)"} {
+	users := map[*lab.Proxy]string{f.Proxies[0]: "('billing', 'x', 10), ('cron', 'x', 10)", agent.Proxy: "('cron', 'y', 10)"}
+	for p, rows := range users {
 		_, err := p.Admin().ExecContext(ctx, "INSERT INTO mysql_users (username, password, default_hostgroup) VALUES "+rows)
 		must(t, err)
 		_, err = p.Admin().ExecContext(ctx, "LOAD MYSQL USERS TO RUNTIME")
