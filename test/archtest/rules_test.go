@@ -121,7 +121,7 @@ var rules = []rule{
 		tests: "mysql/probe test/endpoints test/fakeserver test/lab test/workload github.com/go-sql-driver/mysql " +
 			"github.com/go-mysql-org/go-mysql",
 	},
-	{pkg: "mysql/session", imports: "internal/pemfile " +
+	{pkg: "mysql/session", imports: "internal/dial internal/pemfile " +
 		"failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
 	{pkg: "mysql/accounts", imports: "failover/model/gtid failover/model/topology doctor mysql/client mysql/dialect " +
 		"mysql/session mysql/sqltext"},
