@@ -39,10 +39,13 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 	shop, err := f.Lab.Topology(ctx, lab.Spec{Name: "shop", Servers: 1})
 	must(t, err)
 	s := shop.Primary()
-	renewKey := func() { // MySQL creates a missing key pair
+	renewKey := func() { // MySQL creates missing keys and certificates
 		must(t, s.Kill())
-		must(t, errors.Join(os.RemoveAll(filepath.Join(s.DataDir(), "public_key.pem")),
-			os.RemoveAll(filepath.Join(s.DataDir(), "private_key.pem")), s.Start(ctx)))
+		files, _ := filepath.Glob(filepath.Join(s.DataDir(), "*.pem"))
+		for _, file := range files {
+			must(t, os.Remove(file))
+		}
+		must(t, s.Start(ctx))
 	}
 	renewKey()
 	answerTo := func(out output) string {
@@ -78,9 +81,9 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 		return len(files) == 1, "the agent has no file"
 	})
 	if s.Flavor() == lab.MySQL {
-		eventually(t, ctx, "shop is discovered", func() (bool, string) {
+		eventually(t, ctx, "Remora reads the server", func() (bool, string) {
 			out := run("status shop").stdout
-			return mentions(out, "primary "+s.Addr), out
+			return mentions(out, s.Addr+" unknown read-only"), out
 		})
 		renewKey()
 		again := "server add shop " + s.Addr
