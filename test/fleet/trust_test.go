@@ -98,9 +98,10 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 		out := run("status").stdout
 		return mentions(out, "lacks the user billing"), out
 	})
-	if out := run("doctor").stdout; !mentions(out, "the password of user cron differs") {
-		t.Errorf("the doctor does not compare the passwords:\n%s", out)
-	}
+	eventually(t, ctx, "the doctor compares the passwords", func() (bool, string) {
+		out := run("doctor").stdout
+		return mentions(out, "The password of user cron differs"), out
+	})
 	edit(t, f.Sidecars[0], "proxysql:\n", "proxysql:\n  compare: {local_users: [billing, cron]}\n")
 	run("config reload").want(t, 0)
 	if out := run("doctor").stdout; strings.Contains(out, "proxy_users_differ") {
