@@ -56,7 +56,8 @@ func (a *Admin) Setup(ctx context.Context, key []byte) (*doctor.Setup, error) {
 		if err != nil {
 			return nil, err
 		}
-		tables[n], err = a.query(ctx, q.columns, q.statement)
+		// An interrupted query would close the connection, which the next route needs.
+		tables[n], err = a.query(context.WithoutCancel(ctx), q.columns, q.statement)
 		if end(); err != nil {
 			return nil, err
 		}
