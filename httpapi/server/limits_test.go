@@ -121,7 +121,7 @@ func (p place) textLimit() int {
 	switch {
 	case p.kind == reflect.TypeFor[topology.Addr]():
 		return 255
-	case regexp.MustCompile(`\.queries\.|\.lag_query$|\.ca$`).MatchString(p.path):
+	case regexp.MustCompile(`\.queries\.|\.lag_query$|\.ca$|\.pem$`).MatchString(p.path):
 		return 65536
 	}
 	return 1000
@@ -134,7 +134,8 @@ func bodies(t *testing.T, s *server) map[string]any {
 		"POST /peer/v1/probe": peer.ProbeRequest{}, "POST /peer/v1/proxy/prepare": peer.PrepareRequest{},
 		"POST /peer/v1/proxy/drain":     peer.DrainRequest{},
 		"POST /peer/v1/doctor/node/fix": diagnostics.Fix{},
-		"POST /agent/v1/report":         peer.AgentReport{}, "POST /agent/v1/routes": peer.RoutesRequest{},
+		"POST /peer/v1/proxy/setup":     peer.SetupRequest{}, "POST /agent/v1/setup": peer.SetupReport{},
+		"POST /agent/v1/report": peer.AgentReport{}, "POST /agent/v1/routes": peer.RoutesRequest{},
 	}
 	for _, e := range api.Endpoints() {
 		all[e.Pattern] = e.Request
