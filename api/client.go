@@ -23,7 +23,10 @@ const maxReply, maxFile, maxStreamLine = 64 << 20, 257 << 20, 64 << 20
 
 // KeepAlive is the interval between comments in a stream without events. They keep the connection
 // open, and show that it still works.
-const KeepAlive = 15 * time.Second
+const KeepAlive = time.Second
+
+// maxSilence ends a stream. Earlier releases send a comment only every 15 s.
+const maxSilence = 45 * time.Second
 
 // Client sends requests to the API of one node.
 type Client struct {
@@ -345,7 +348,7 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	idle := time.AfterFunc(3*KeepAlive, cancel) // the host may have failed without closing the connection
+	idle := time.AfterFunc(maxSilence, cancel) // the host may have failed without closing the connection
 	defer idle.Stop()
 	res, err := c.send(ctx, http.MethodGet, path, nil, "text/event-stream")
 	if err != nil {
@@ -360,7 +363,7 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 	lines.Buffer(nil, maxStreamLine)
 	event := ""
 	for lines.Scan() {
-		idle.Reset(3 * KeepAlive)
+		idle.Reset(maxSilence)
 		switch name, value, _ := bytes.Cut(lines.Bytes(), []byte(": ")); string(name) {
 		case "event":
 			event = string(value)

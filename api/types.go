@@ -220,6 +220,8 @@ type TopologyReply struct {
 type RecoveryRequest struct {
 	model.Request
 	DryRun bool `json:"dry_run,omitempty"`
+	// SeenPlan is the value of [PlanHeader].
+	SeenPlan string `json:"-"`
 }
 
 // RecoveryReply is the decision about a request. Recovery is the ID of the started recovery, or

@@ -116,7 +116,7 @@ func (s *Sidecar) Fleet(ctx context.Context) api.Fleet {
 		c := &st.Clusters[i]
 		f.Clusters = append(f.Clusters, api.ClusterRow{
 			Name: c.Name, State: c.State, Primary: c.Primary, DataCenter: s.dataCenterOf(c.Name, c.Primary), Epoch: c.Epoch,
-			Last: api.Last(c.Last), Summary: "Not known",
+			Last: api.Last(c.Last), Summary: "Not known", Paused: c.Paused, Observed: c.Observed,
 			Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
 				Cause: c.Availability.Cause},
 		})

@@ -35,7 +35,7 @@ func selectRecoveries(all []model.Recovery, query url.Values) ([]api.RecoveryRec
 		}
 		limit = n
 	}
-	var list []api.RecoveryRecord
+	list := []api.RecoveryRecord{}
 	for i := range all {
 		if len(list) < limit && (cluster == "" || all[i].Intent.Cluster == cluster) {
 			list = append(list, recordOf(&all[i]))

@@ -189,11 +189,9 @@ var titles = map[event.Kind]string{
 	event.NodeFenced:     "Marked a node as fenced",
 	event.LeaderChanged:  "The leader changed", event.TokenCreated: "Created an API token",
 	event.TokenRevoked: "Revoked an API token", event.SettingFixed: "Applied a doctor fix",
-	event.SiteChanged:      "The state of the site has changed",
-	event.OperationChanged: "The state of an operation has changed",
-	event.ReplicaChanged:   "An operator requested a replication change on SUBJECT",
-	event.ServerChanged:    "Changed the properties of SUBJECT",
-	event.ConfigChanged:    "The configuration changed",
+	event.SiteChanged:   "The state of the site has changed",
+	event.ServerChanged: "Changed the properties of SUBJECT",
+	event.ConfigChanged: "The configuration changed",
 }
 
 func titleOf(x *event.Event) string {

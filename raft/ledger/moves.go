@@ -26,7 +26,9 @@ func (s *State) recordMove(c *Cluster, e entry, old, next *model.Operation) {
 		if task.WasReplicating {
 			c.restartAfter(*m)
 		}
-		s.note(e, changed(event.ReplicaChanged, c.Name, m.Server, old.By, "Could not %s: %s.", m, next.Message))
+		x := changed(event.ReplicaChanged, c.Name, m.Server, old.By, "Could not %s: %s.", m, next.Message)
+		x.Title = "Could not " + m.String()
+		s.note(e, x)
 	}
 }
 
@@ -48,8 +50,10 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 		model.MoveStop: "Stopped replication on %s", model.MoveDetach: "Detached %s",
 		model.MoveAttach: "Attached %s",
 	}[m.Action]
-	s.note(e, changed(event.ReplicaChanged, c.Name, m.Server, by, "%s%s.", fmt.Sprintf(done, m.Server),
-		phrase.When(m.Source != "", " below %s", m.Source)))
+	title := fmt.Sprintf(done, m.Server) + phrase.When(m.Source != "", " below %s", m.Source)
+	x := changed(event.ReplicaChanged, c.Name, m.Server, by, "%s.", title)
+	x.Title = title
+	s.note(e, x)
 }
 
 // restartAfter asks the repairs to start a replica whose move was interrupted, unless an earlier

@@ -146,21 +146,22 @@ func (s *State) storeOperation(c *Cluster, e entry, op model.Operation) {
 		s.recordMove(c, e, &old, &op)
 		return
 	}
-	note := func(a topology.Addr, text string) {
-		x := changed(event.OperationChanged, c.Name, a, e.by, "%s (operation %s) %s.", phrase.Capitalize(op.String()), op.ID,
-			text)
+	note := func(a topology.Addr, text, why string) {
+		x := changed(event.OperationChanged, c.Name, a, e.by, "%s (operation %s) %s%s.", phrase.Capitalize(op.String()),
+			op.ID, text, phrase.Colon(why))
+		x.Title = phrase.Capitalize(op.String()) + " " + text
 		x.Details = map[string]string{"operation": op.ID, "kind": string(op.Kind), "state": string(op.State)}
 		s.note(e, x)
 	}
 	if t := old.Current(); t != nil && len(op.Tasks) > 1 && slices.ContainsFunc(op.Tasks, func(x model.Task) bool {
 		return x.Server == t.Server && x.Phase == model.PhaseDone
 	}) {
-		note(t.Server, "has finished "+string(t.Server))
+		note(t.Server, "has finished "+string(t.Server), "")
 	}
 	if op.State != old.State {
 		verb := cmp.Or(map[model.OperationState]string{model.OperationFailed: "has", model.OperationSucceeded: "has",
 			model.OperationExpired: "has"}[op.State], "is")
-		note(op.Server, fmt.Sprintf("%s %s%s", verb, op.State, phrase.Colon(op.Message)))
+		note(op.Server, fmt.Sprintf("%s %s", verb, op.State), op.Message)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -143,6 +144,8 @@ func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer model.Av
 		}
 	}
 	o.mu.Unlock()
+	// The answer has only the first warnings and losses. They must not change with each event.
+	slices.SortFunc(answers, func(a, b *model.Availability) int { return strings.Compare(a.Cluster, b.Cluster) })
 	rows = make([]api.ClusterRow, len(changed))
 	for i, e := range changed {
 		rows[i] = e.Row

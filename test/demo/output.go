@@ -185,7 +185,7 @@ func (o *output) commands(f *fleet.Fleet) {
 	o.say("   %s status --watch", f.Binary)
 	o.say("   %s topology %s", f.Binary, fleet.Cluster)
 	o.say("   %s switchover %s --dry-run", f.Binary, fleet.Cluster)
-	o.say("   %s recoveries", f.Binary)
+	o.say("   %s recovery list", f.Binary)
 	if f.Consul != nil {
 		o.say("   %s kv show      # what Consul at %s holds", f.Binary, f.Consul.Addr)
 	}
