@@ -408,7 +408,7 @@ func handle[In any](s *server, do func(*http.Request, In) (any, error)) http.Han
 			}
 		}
 		s.record(r, &in)
-		out, err := do(r, in)
+		out, err := runPlanned(s, w, r, in, do)
 		switch st, isStatus := out.(api.Status); {
 		case err != nil:
 			s.fail(w, r, err)

@@ -20,6 +20,9 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 	if r.Kind == model.KindSwitchover {
 		ctl.tables.compareNow(ctx)
 	}
+	if err := ctl.refuseOtherPlan(r); err != nil {
+		return reply, err
+	}
 	if r.MayCatchUp && !r.DryRun {
 		return ctl.switchOverAfterCatchUp(ctx, r)
 	}
@@ -113,6 +116,9 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	}
 	if v.Decision.Intent == nil {
 		return reply, refusalOf(v.Decision)
+	}
+	if err := api.CheckPlan(r.SeenPlan, reply); err != nil {
+		return reply, err
 	}
 	if v.Decision.Preparation != nil {
 		return reply, nil
