@@ -130,8 +130,10 @@ func (f *clusterFeed) Next(ctx context.Context, after uint64) (server.Message, e
 				return server.Message{}, ctx.Err()
 			}
 		}
-		f.recent = false
-		async.Sleep(ctx, f.view.next())
+		f.recent = !async.Sleep(ctx, f.view.next())
+		if f.recent { // the next call reads the change
+			return server.Message{}, ctx.Err()
+		}
 	}
 }
 

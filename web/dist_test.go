@@ -49,7 +49,8 @@ var installed = sync.OnceValues(func() (string, error) {
 	if err := os.CopyFS(filepath.Join(dir, "src"), os.DirFS("src")); err != nil {
 		return "", err
 	}
-	for _, name := range []string{"package.json", "package-lock.json", "tsconfig.json", "build.mjs", ".prettierignore"} {
+	for _, name := range []string{"package.json", "package-lock.json", "tsconfig.json", "build.mjs", "eslint.config.mjs",
+		".prettierignore"} {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			return "", err

@@ -1,137 +1,123 @@
-// The first line of every page: can clients write?
+// The banner of every page: can clients write? Below that stand the outage, the pauses, the losses
+// and the warnings. None of them depends on another one.
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { capital, duration, isTime, time } from './format';
-import { Steps, forOperator } from './steps';
-import { now } from './api';
-import type { Live } from './live';
+import { ActionButton } from './acting';
+import { useSettledAdvice } from './advice';
+import type { ApiError } from './api';
+import { capital, isTime, time } from './format';
+import { type Live, type Overview, clustersOf } from './live';
+import { useOtherNodes } from './nodes';
+import { Pauses } from './notices';
+import { Warnings } from './preview';
 import { clusterLink, recoveryLink } from './router';
-import type { Availability as Answer, ClusterStatus as Cluster } from './types';
+import { Steps, forOperator } from './steps';
+import type { Availability as Answer, LossNotice, NodeStatus } from './types';
 import { Command, Facts, Name, Since, Status, type Tone, marked, prose } from './ui';
 
 const tones: Record<string, Tone> = { yes: 'ok', standby: 'ok', partly: 'bad', no: 'bad', unknown: 'unknown' };
 
 export const toneOf = (answer: Pick<Answer, 'possible'>): Tone => tones[answer.possible] ?? 'unknown';
 
-/** What to say below the headline while the clients of a cluster can write. */
-export function adviceFor({ paused, observed, readiness }: Cluster): string {
-  if (observed) return 'This cluster is in observe mode.';
-  if (paused) return 'Automatic failover is paused.';
-  return readiness?.level === 'off' ? 'If the primary fails now, Remora will not fail over.' : 'Nothing to do now.';
+function headlineOf({ data, lost, isCurrent }: Live<Overview>): string {
+  if (lost) return 'It is unknown whether clients can write';
+  if (!isCurrent) return 'Loading…';
+  return data?.availability.headline ?? 'This cluster does not exist';
 }
 
-interface Props {
-  answer: Answer | undefined;
-  live: Live<unknown>;
-  path?: ComponentChildren; // where this page is
-  advice?: ComponentChildren; // stands below the headline when all is well
-  button?: ComponentChildren; // starts the advised action
-  cluster?: string; // the cluster of this page
-  nodes?: { name: string; api: string }[];
-  brief?: boolean; // the page is about something else: only say who has to act
-}
-
-export function AnswerBand({ answer, live, path, advice, button, cluster, nodes, brief = false }: Props): JSX.Element {
-  const headline = live.lost ? 'It is unknown whether clients can write' : answer?.headline;
+export function Banner({ live, path }: { live: Live<Overview>; path: ComponentChildren }): JSX.Element {
+  const headline = headlineOf(live);
   useEffect(() => {
-    document.title = `${headline ?? 'Loading'} – Remora`;
+    document.title = `${headline} – Remora`;
   }, [headline]);
-  const where = path && <p class="path">{path}</p>;
-  if (live.lost) return <Lost where={where} live={live} nodes={nodes} />;
-  if (!answer) {
-    return (
-      <div class="answer">
-        <div class="page">
-          {where}
-          <h1 class="muted" role="status">
-            Loading…
-          </h1>
-        </div>
-      </div>
-    );
-  }
-  const hasLost = answer.losses?.some(({ certainty }) => certainty === 'known');
-  const tone = answer.has_no_leader || answer.has_no_reader || hasLost ? 'bad' : toneOf(answer);
-  const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
-  const losses = answer.losses ?? [];
-  const look =
-    { ok: answer.work ? 'is-planned' : 'is-ok', bad: waits ? 'is-bad is-all' : 'is-bad' }[tone as string] ??
-    'is-unknown';
+  const nodes = useOtherNodes(live.data);
+  const data = live.isCurrent ? live.data : undefined;
+  const actions = useSettledAdvice(data?.availability.actions, data?.availability.since);
+  const answer = data && { ...data.availability, actions };
+  const hasLost = !!answer?.losses?.some(({ certainty }) => certainty === 'known');
+  const isBad = answer?.has_no_leader || answer?.has_no_reader || hasLost;
+  const tone = isBad ? 'bad' : answer ? toneOf(answer) : 'unknown';
+  const look = data && answer ? lookOf(tone, answer, data) : live.lost ? 'is-unknown' : '';
   return (
-    <div class={`answer ${look} ${brief ? 'is-brief' : ''}`}>
+    <div class={`answer ${look}`}>
       <div class="page">
-        {where}
+        {path && <p class="path">{path}</p>}
         <div role="status">
           <h1 class={`st ${tone}`}>
-            {answer.headline}
-            {answer.has_no_reader && ', and no server gets reads'}
-            {hasLost && answer.possible === 'yes' && ', but transactions were lost'}
+            {headline}
+            {answer?.has_no_reader && ', and no server gets reads'}
+            {hasLost && answer?.possible === 'yes' && ', but transactions were lost'}
           </h1>
         </div>
-        {answer.reservation && <p class="muted">Not certain: {answer.reservation}.</p>}
-        {answer.news && <p class="warning">{marked(answer.news)}</p>}
-        {answer.reverted && <p class="warning">Reverted {marked(answer.reverted)}</p>}
-        {answer.work && <p>Planned work: {answer.work}.</p>}
-        {losses.map(({ recovery, message, certainty }) => (
-          <p key={recovery} class={certainty === 'known' ? 'loss' : 'warning'}>
-            {certainty === 'known' ? <b>{message}</b> : message}{' '}
-            <a href={recoveryLink(recovery)}>{certainty === 'known' ? 'Review the loss' : 'See the record'}</a>
-          </p>
-        ))}
-        {answer.possible === 'yes' && !answer.cause ? (
-          !answer.warnings?.length && losses.length === 0 && <p class="muted">{advice ?? 'Nothing to do.'}</p>
-        ) : (
-          <Details answer={answer} button={button} cluster={cluster} brief={brief} />
-        )}
-        {!brief &&
-          answer.warnings?.map((warning) => (
-            <p key={warning} class="warning">
-              <span class="chip tone-warn">Warning</span> {marked(warning)}
-            </p>
-          ))}
+        {live.lost && <Lost error={live.lost} at={live.at} nodes={nodes} />}
+        {data && answer && <Lines answer={answer} data={data} isCalm={look === 'is-ok'} />}
       </div>
     </div>
   );
 }
 
-/** Who has to act. */
-function WhoActs({ answer, brief }: { answer: Answer; brief: boolean }): JSX.Element | null {
-  const { activity: doing, actions, possible } = answer;
-  if (!doing && !actions?.length) return tones[possible] === 'ok' ? <span>Nobody has to act.</span> : null;
+/** Green only if there is nothing to know. */
+function lookOf(tone: Tone, answer: Answer, data: Overview): string {
+  const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
+  if (tone === 'bad') return waits ? 'is-bad is-all' : 'is-bad';
+  if (tone !== 'ok') return 'is-unknown';
+  if (answer.warnings?.length || answer.losses?.length) return 'is-warn';
+  const isHeld = clustersOf(data).some(({ paused, observed }) => paused || observed);
+  return isHeld || answer.work ? 'is-planned' : 'is-ok';
+}
+
+function Lines({ answer, data, isCalm }: { answer: Answer; data: Overview; isCalm: boolean }): JSX.Element {
+  const cluster = 'name' in data ? data : undefined;
+  const isOff = cluster?.readiness.level === 'off' && !cluster.paused && !cluster.observed;
+  const hasDetails = answer.possible !== 'yes' || !!answer.cause;
   return (
     <>
-      {doing && <span class="act">Remora: {prose(doing)} </span>}
-      {!brief && <Steps actions={actions} />}
-      {brief && actions?.[0] && <span class="act">You: {marked(actions[0].text)}</span>}
+      {answer.reservation && <p class="muted">Not certain: {answer.reservation}.</p>}
+      <Pauses clusters={clustersOf(data)} isFleet={!cluster} />
+      {answer.news && <p class="warning">{marked(answer.news)}</p>}
+      {answer.reverted && <p class="warning">Reverted {marked(answer.reverted)}</p>}
+      {answer.work && <p class="warning">Planned work: {answer.work}.</p>}
+      {answer.losses?.map((loss) => (
+        <Loss key={loss.recovery} loss={loss} />
+      ))}
+      <Warnings list={answer.warnings} isVerbatim />
+      {hasDetails && <Details answer={answer} />}
+      {!hasDetails && isOff && <p class="warning">If the primary fails now, Remora will not fail over.</p>}
+      {!hasDetails && !isOff && isCalm && <p class="muted">{calmWords(data)}</p>}
     </>
   );
 }
 
-interface DetailsProps {
-  answer: Answer;
-  button: ComponentChildren;
-  cluster: string | undefined;
-  brief: boolean;
+/** A finding does not always cause a warning. */
+function calmWords(data: Overview): string {
+  const isUrgent = (priority: number): boolean => priority > 0 && priority < 5;
+  const hasWork =
+    'name' in data
+      ? data.findings?.some(({ priority, is_planned }) => isUrgent(priority) && !is_planned)
+      : data.clusters?.some(({ findings }) => isUrgent(findings.priority));
+  return hasWork ? 'There are findings that need attention.' : 'Nothing to do now.';
 }
 
-function Details({ answer, button, cluster, brief }: DetailsProps): JSX.Element {
-  const { affected, since, more = 0 } = answer;
-  const other = answer.cluster && (brief || answer.cluster !== cluster);
-  const open = other && (
-    <a href={clusterLink(answer.cluster!)}>
-      Open <Name>{answer.cluster}</Name>
-    </a>
+function Loss({ loss: { recovery, message, certainty } }: { loss: LossNotice }): JSX.Element {
+  const isKnown = certainty === 'known';
+  const cluster = recovery.replace(/-\d+(\.\d+)?$/, ''); // Remora names each recovery after its cluster
+  return (
+    <p class="warning loss">
+      {isKnown ? <b>{message}</b> : message}{' '}
+      <a href={recoveryLink(recovery)}>{isKnown ? 'Review the loss' : 'See the record'}</a>{' '}
+      <ActionButton kind="acknowledge" cluster={cluster} subject={recovery}>
+        Acknowledge
+      </ActionButton>
+    </p>
   );
-  if (brief) {
-    return (
-      <p>
-        <WhoActs answer={answer} brief={brief} /> {open}
-      </p>
-    );
-  }
-  const known =
-    answer.possible === 'yes' || answer.activity || answer.actions?.length || answer.recovery || open || more > 0;
-  const here = answer.recovery && location.pathname === recoveryLink(answer.recovery);
+}
+
+function Details({ answer }: { answer: Answer }): JSX.Element {
+  const { affected, since, activity, actions = [], cluster = '', recovery, more = 0 } = answer;
+  const isElsewhere = (link: string): boolean => location.pathname !== link;
+  const open = cluster && isElsewhere(clusterLink(cluster));
+  const isFine = toneOf(answer) === 'ok' && !activity && actions.length === 0;
+  const known = isFine || activity || actions.length > 0 || recovery || open || more > 0;
   return (
     <Facts
       of={[
@@ -154,11 +140,18 @@ function Details({ answer, button, cluster, brief }: DetailsProps): JSX.Element 
           'Who acts',
           known && (
             <>
-              <WhoActs answer={answer} brief={brief} />
+              {isFine && <span>Nobody has to act.</span>}
+              {activity && <span class="act">Remora: {prose(activity)} </span>}
+              <Steps actions={actions} cluster={cluster} />
               <div class="do">
-                {button}
-                {answer.recovery && !here && <a href={recoveryLink(answer.recovery)}>Follow the recovery</a>}
-                {open}
+                {recovery && isElsewhere(recoveryLink(recovery)) && (
+                  <a href={recoveryLink(recovery)}>Follow the recovery</a>
+                )}
+                {open && (
+                  <a href={clusterLink(cluster)}>
+                    Open <Name>{cluster}</Name>
+                  </a>
+                )}
                 {more > 0 && (
                   <a href="/ui/?state=problem">
                     {more} more {more === 1 ? 'cluster' : 'clusters'}
@@ -173,62 +166,37 @@ function Details({ answer, button, cluster, brief }: DetailsProps): JSX.Element 
   );
 }
 
-function Lost({
-  where,
-  live,
-  nodes = [],
-}: {
-  where: ComponentChildren;
-  live: Live<unknown>;
-  nodes: Props['nodes'];
-}): JSX.Element {
-  const { since, error } = live.lost!;
-  const others = nodes.filter((node) => node.api && node.api !== location.host);
+function Lost({ error, at, nodes }: { error: ApiError; at: number | undefined; nodes: NodeStatus[] }): JSX.Element {
   return (
-    <div class="answer is-unknown">
-      <div class="page">
-        {where}
-        <div role="status">
-          <h1 class="st unknown">It is unknown whether clients can write</h1>
-        </div>
-        <Facts
-          of={[
-            [
-              'Cause',
-              <>
-                {prose(error.message)} Last answer: <Since at={since} />. This page tries again every second.
-              </>,
-            ],
-            ['Data below', live.at !== undefined && <>From {time(since)}&nbsp;UTC.</>],
-            [
-              'Who acts',
-              <>
-                <span class="act">You: check your network, open another node, or run this command on a node.</span>
-                <div class="do">
-                  <Command>remora status</Command>
-                  {others.slice(0, 4).map((node) => (
-                    <a key={node.name} href={`${location.protocol}//${node.api}/ui/`} target="_self">
-                      <Name>{node.name}</Name>
-                    </a>
-                  ))}
-                </div>
-              </>,
-            ],
-          ]}
-        />
-      </div>
-    </div>
+    <Facts
+      of={[
+        ['Cause', <>{prose(error.message)} This page tries again by itself.</>],
+        ['Last answer', at === undefined ? 'None since this page was opened.' : <Since at={at} />],
+        ['Data below', at !== undefined && <>From {time(at)}&nbsp;UTC.</>],
+        [
+          'Who acts',
+          <>
+            <span class="act">You: check your network, open another node, or run this command on a node.</span>
+            <div class="do">
+              <Command>remora status</Command>
+              {nodes.map(({ name, api }) => (
+                <a
+                  key={name}
+                  href={`${location.protocol}//${api}${location.pathname}${location.search}`}
+                  target="_self">
+                  Open <Name>{name}</Name>
+                </a>
+              ))}
+            </div>
+          </>,
+        ],
+      ]}
+    />
   );
 }
 
-export function Connection({ live }: { live: Live<unknown> }): JSX.Element {
-  if (live.connected) return <span class="live">Live</span>;
-  if (!live.lost) return <span class="live">Connecting…</span>;
-  const age = duration(Math.max(0, (now() - live.lost.since) / 1000));
-  return (
-    <span class="live">
-      <Status tone="unknown">Not live</Status>
-      <span class="sr"> for {age}</span>
-    </span>
-  );
-}
+export const Connection = ({ live }: { live: Live<unknown> }): JSX.Element => (
+  <span class="live">
+    {live.lost ? <Status tone="unknown">Not live</Status> : live.isCurrent ? 'Live' : 'Connecting…'}
+  </span>
+);

@@ -1,34 +1,36 @@
 // Who changed what: the events with a name.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { get } from './api';
+import { get, urlOf } from './api';
 import { EventText } from './fleet';
 import { time } from './format';
+import { useLoad } from './load';
 import { FleetPage } from './page';
 import { navigate, useLocation, withQuery } from './router';
 import { openStream } from './stream';
 import type { RemoraEvent } from './types';
-import { Missing, Name, Section, useLoad } from './ui';
+import { Missing, Name, Section } from './ui';
 
 const limit = 1000;
 
-/** The last events, and new ones while the page is open. */
-function useEvents(last: number | undefined): RemoraEvent[] {
+/** The events after the last one of a list, the newest first. */
+function useNewEvents(last: number | undefined): RemoraEvent[] {
   const [events, setEvents] = useState<RemoraEvent[]>([]);
   useEffect(() => {
     if (last === undefined) return;
     let after = last;
-    const stream = openStream(() => `/v1/events?after=${after}`, {
-      event({ data }) {
+    setEvents([]);
+    const stream = openStream(() => urlOf('/v1/events', { query: { after: String(after) } }), {
+      event({ event: kind, data }) {
+        if (kind === 'missed') return;
         const event = JSON.parse(data) as RemoraEvent;
         after = event.id;
         setEvents((old) => [event, ...old].slice(0, limit));
       },
-      lost() {}, // the frame of the page reports it
     });
     return stream.stop;
   }, [last]);
-  return events;
+  return events.filter(({ id }) => id > (last ?? 0));
 }
 
 export function AuditPage(): JSX.Element {
@@ -36,13 +38,13 @@ export function AuditPage(): JSX.Element {
   const search = query.get('q') ?? '';
   const everything = query.get('all') === '1';
   const list = useLoad(
-    (signal) => get<{ events: RemoraEvent[] | null; last: number }>(`/v1/events?limit=${limit}`, signal),
-    [],
+    (signal) => get('/v1/events', { query: { limit: String(limit), audit: String(!everything) }, signal }),
+    [everything],
   );
-  const fresh = useEvents(list.data?.last);
+  const fresh = useNewEvents(list.data?.last);
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const shown = [...fresh, ...[...(list.data?.events ?? [])].reverse()].filter((event) => {
-    const text = `${event.cluster ?? ''} ${event.by ?? ''} ${event.message} ${event.kind}`.toLowerCase();
+    const text = [event.cluster, event.by || 'Remora', event.title, event.message, event.kind].join(' ').toLowerCase();
     return (everything || event.by) && words.every((word) => text.includes(word));
   });
   return (

@@ -7,7 +7,8 @@ import { Name, marked } from './ui';
 
 interface Props {
   cluster: Cluster;
-  candidates: Candidate[];
+  situation: string; // when it changes, the earlier answers are old
+  candidates: Candidate[] | undefined;
   chosen: string;
   choose(to: string): void;
 }
@@ -17,24 +18,32 @@ interface Choice extends Candidate {
   center: string;
 }
 
-export function Candidates({ cluster, candidates, chosen, choose }: Props): JSX.Element {
+export function Candidates({ cluster, situation, candidates, chosen, choose }: Props): JSX.Element {
   // The first answer has the reasons for all servers. Until then, the names are known. A server keeps
   // its place when the dry run is repeated.
-  const [known, setKnown] = useState<Candidate[]>([]);
+  const [answers, setAnswers] = useState<(Candidate & { situation: string })[]>([]);
   useEffect(() => {
-    setKnown((old) => [
-      ...old.map((server) => candidates.find(({ addr }) => addr === server.addr) ?? server),
-      ...candidates.filter(({ addr }) => !old.some((server) => server.addr === addr)),
+    const fresh = (candidates ?? []).map((candidate) => ({ ...candidate, situation }));
+    setAnswers((old) => [
+      ...old.map((server) => fresh.find(({ addr }) => addr === server.addr) ?? server),
+      ...fresh.filter(({ addr }) => !old.some((server) => server.addr === addr)),
     ]);
   }, [candidates]);
+  const known = answers.filter(({ addr }) => addr !== cluster.primary);
   const centerOf = (server: string | undefined): string =>
     cluster.servers?.find(({ addr }) => addr === server)?.data_center ?? '';
   const others = (cluster.servers ?? []).filter(
     ({ addr }) => addr !== cluster.primary && !known.some((c) => c.addr === addr),
   );
+  const unchecked = ({ addr }: { addr: string }): Choice => ({
+    addr,
+    eligible: true,
+    asked: false,
+    center: centerOf(addr),
+  });
   const list: Choice[] = [
-    ...known.map((candidate) => ({ ...candidate, asked: true, center: centerOf(candidate.addr) })),
-    ...others.map(({ addr }) => ({ addr, eligible: true, asked: false, center: centerOf(addr) })),
+    ...known.map((x) => (x.situation === situation ? { ...x, asked: true, center: centerOf(x.addr) } : unchecked(x))),
+    ...others.map(unchecked),
   ];
   const home = centerOf(cluster.primary);
   const centers = [...new Set([home, ...list.map(({ center }) => center)])];

@@ -1,11 +1,13 @@
 // Problems of the set-up that would affect a failover.
 import type { JSX } from 'preact';
-import type { DoctorFinding as Finding, DoctorReport as Report } from './types';
-import { get } from './api';
+import type { DoctorFinding as Finding } from './types';
+import { ActionButton } from './acting';
+import { get, now } from './api';
 import { plural } from './format';
+import { useLoad } from './load';
 import { FleetPage } from './page';
 import { clusterLink } from './router';
-import { Command, Missing, Name, Section, Status, Title, type Tone, prose, useLoad, Reference } from './ui';
+import { Command, Missing, Name, Section, Status, Title, type Tone, prose, Reference, Since } from './ui';
 
 const severities: [Finding['severity'], Tone, string][] = [
   ['error', 'bad', 'Error'],
@@ -29,7 +31,10 @@ const problemsOf = (findings: Finding[]): Finding[][] =>
   group(findings, ({ check, severity, cluster, message: sentence }) => [check, severity, cluster, sentence]);
 
 export function DoctorPage(): JSX.Element {
-  const report = useLoad((signal) => get<Report>('/v1/doctor', signal), []);
+  const report = useLoad(async (signal) => ({ ...(await get('/v1/doctor', { signal })), received: now() }), [], {
+    every: 60_000,
+    followsStream: true,
+  });
   const { data } = report;
   const problems = problemsOf(data?.findings ?? []);
   const paused = data?.paused ?? [];
@@ -76,17 +81,20 @@ export function DoctorPage(): JSX.Element {
             </p>
             <p class="muted">
               <Name>{data.node}</Name> made {plural(data.checks, 'different check')} on {plural(data.servers, 'server')}{' '}
-              and {plural(data.sidecars, 'sidecar')}. The same problem in several places counts once.
+              and {plural(data.sidecars, 'sidecar')} at <Since at={data.received} />. The same problem in several places
+              counts once.
             </p>
           </>
         )}
         {fixable > 0 && (
           <>
             <p>
-              Remora can correct {fixable} of the {problems.length} entries below. The command asks before it changes
-              anything:
+              Remora can correct {fixable} of the {problems.length} entries below.
             </p>
-            <Command>remora doctor --fix</Command>
+            <div class="do">
+              <ActionButton kind="fix">Correct the settings</ActionButton>
+              <Command>remora doctor --fix</Command>
+            </div>
           </>
         )}
         <ul class="findings doctor">

@@ -1,7 +1,9 @@
 // What is wrong with a cluster, and what prevents the next automatic failover.
 import type { JSX } from 'preact';
+import { ActionButton } from './acting';
+import { useSettledAdvice } from './advice';
 import { time } from './format';
-import type { Act } from './server';
+import { ServiceButtons } from './server';
 import type { ClusterStatus as Cluster, Finding } from './types';
 import { Steps } from './steps';
 import { Name, Reference, Section, type Tone, marked, prose } from './ui';
@@ -11,7 +13,7 @@ function toneOf({ priority, is_planned }: Finding): Tone {
   return priority <= 2 ? 'bad' : 'warn';
 }
 
-export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
+export function Findings({ cluster }: { cluster: Cluster }): JSX.Element {
   const findings = cluster.findings ?? [];
   // What prevents a recovery now, then what would prevent the next one.
   const held = [...(cluster.refusals ?? []), ...(cluster.failover_blockers ?? [])].filter(
@@ -24,7 +26,7 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
     <Section id="findings" title="Findings">
       <ul class="findings">
         {groupsOf(findings).map((group) => (
-          <FindingItem key={group.same[0]!.code} group={group} cluster={cluster} act={act} />
+          <FindingItem key={group.same[0]!.code} group={group} cluster={cluster} />
         ))}
         {held.length > 0 && (
           <li>
@@ -39,9 +41,9 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
             ))}
             {held.some((refusal) => refusal.rule === 'anti_flap') && (
               <p class="buttons">
-                <button type="button" onClick={() => act('acknowledge')}>
-                  Allow failover now…
-                </button>
+                <ActionButton kind="acknowledge" cluster={cluster.name}>
+                  Allow failover now
+                </ActionButton>
               </p>
             )}
           </li>
@@ -58,12 +60,10 @@ export function Findings({ cluster, act }: { cluster: Cluster; act: Act }): JSX.
                   By <Name>{downtime.by}</Name>.{' '}
                 </>
               )}
-              {downtime.reason && <Name>{prose(downtime.reason)}</Name>}
+              {downtime.reason && <Name>{downtime.reason}</Name>}
             </p>
             <p class="buttons">
-              <button type="button" onClick={() => act('downtime', downtime.server)}>
-                Change downtime…
-              </button>
+              <ServiceButtons cluster={cluster} server={downtime.server} />
             </p>
           </li>
         ))}
@@ -105,7 +105,7 @@ function detailsOf(findings: Finding[]): string[] {
   return findings.filter((x, i) => findings.findIndex((o) => pattern(o) === pattern(x)) === i).map((x) => x.message);
 }
 
-function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; act: Act }): JSX.Element {
+function FindingItem({ group, cluster }: { group: Group; cluster: Cluster }): JSX.Element {
   const { same, effects } = group;
   const finding = same[0]!;
   const evidence = unique([...effects.map((x) => x.message), ...same.flatMap((x) => x.evidence ?? [])]);
@@ -113,6 +113,10 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
     ({ addr }) => addr !== cluster.primary && same.some(({ server }) => server === addr),
   );
   const server = servers.length === 1 ? servers[0] : undefined;
+  const actions = useSettledAdvice(
+    same.flatMap((x) => x.actions ?? []),
+    cluster.availability.since,
+  );
   const worst = [...same, ...effects].reduce((a, b) => (b.priority < a.priority ? b : a));
   return (
     <li>
@@ -140,7 +144,7 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
               : `Remora starts a ${finding.recovery}.`}
         </p>
       ) : (
-        <Steps actions={same.flatMap((x) => x.actions ?? [])} />
+        <Steps actions={actions} cluster={cluster.name} />
       )}
       {evidence.length > 0 && (
         <details>
@@ -152,21 +156,14 @@ function FindingItem({ group, cluster, act }: { group: Group; cluster: Cluster; 
           </ul>
         </details>
       )}
-      {server && !finding.is_planned && finding.priority < 5 && (
+      {server?.reach === 'down' && !finding.is_planned && (
         <p class="buttons">
-          {server.reach === 'up' && server.role !== 'replica' && (
-            <button type="button" onClick={() => act('rejoin', server.addr)}>
-              Rejoin <Name>{server.addr}</Name>…
-            </button>
-          )}
-          <button type="button" onClick={() => act('downtime', server.addr)}>
-            Start downtime…
-          </button>
-          {server.reach === 'down' && (
-            <button type="button" onClick={() => act('forget', server.addr)}>
-              Forget <Name>{server.addr}</Name>…
-            </button>
-          )}
+          <ActionButton kind="downtime" cluster={cluster.name} subject={server.addr}>
+            Start downtime
+          </ActionButton>
+          <ActionButton kind="forget" cluster={cluster.name} subject={server.addr}>
+            Forget <Name>{server.addr}</Name>
+          </ActionButton>
         </p>
       )}
     </li>

@@ -1,11 +1,11 @@
 // The list of clusters, the nodes and the last events.
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { PauseDialog, ResumeDialog } from './actions_pause';
+import { ActionButton } from './acting';
 import { ClusterTable } from './fleet_table';
 import { get } from './api';
-import { plural, time } from './format';
+import { time } from './format';
 import { useFleet } from './live';
+import { useLoad } from './load';
 import { toneOf } from './answer';
 import { Nodes, sidecarOf } from './nodes';
 import { Count } from './tiles';
@@ -13,7 +13,7 @@ import { pausesOf } from './notices';
 import { Page } from './page';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
 import type { RemoraEvent, ClusterRow as Row } from './types';
-import { Name, Section, marked } from './ui';
+import { Missing, Name, Section, marked } from './ui';
 
 const isProblem = (row: Row): boolean =>
   !['yes', 'standby'].includes(row.availability.possible) ||
@@ -35,7 +35,6 @@ const matches = (row: Row, words: string[]): boolean => {
 export function FleetPage(): JSX.Element {
   const live = useFleet();
   const { query } = useLocation();
-  const [dialog, setDialog] = useState('');
   const rows = live.data?.clusters ?? [];
   const voters = (live.data?.nodes ?? []).filter(({ membership }) => membership !== 'agent');
   const state = query.get('state') ?? '';
@@ -43,15 +42,9 @@ export function FleetPage(): JSX.Element {
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const chosen = filters.find(([name]) => name === state) ?? filters[0]!;
   const shown = rows.filter((row) => chosen[2](row) && matches(row, words));
-  const paused = rows.filter((row) => row.paused).length;
   const allPaused = rows.some((row) => pausesOf(row.paused).some(({ fleet }) => fleet));
   return (
-    <Page
-      nav="/ui/"
-      live={live}
-      answer={live.data?.availability}
-      nodes={live.data?.nodes ?? []}
-      advice={`Nothing to do.${paused ? ` ${plural(paused, 'cluster is', 'clusters are')} paused.` : ''}`}>
+    <Page nav="/ui/" live={live}>
       <ul class="tiles" aria-label="Summary">
         <Count label="Available clusters" tones={rows.map((row) => toneOf(row.availability))} />
         <Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
@@ -82,9 +75,9 @@ export function FleetPage(): JSX.Element {
                   onInput={(event) => navigate(withQuery({ q: event.currentTarget.value }), true)}
                 />
                 {rows.length > 0 && (
-                  <button type="button" onClick={() => setDialog(allPaused ? 'resume' : 'pause')}>
-                    {allPaused ? 'Resume all…' : 'Pause all…'}
-                  </button>
+                  <ActionButton kind={allPaused ? 'resume_all' : 'pause_all'}>
+                    {allPaused ? 'Resume all' : 'Pause all'}
+                  </ActionButton>
                 )}
               </div>
             </>
@@ -94,11 +87,9 @@ export function FleetPage(): JSX.Element {
         </Section>
         <div class="side">
           <Nodes nodes={live.data?.nodes ?? []} agents={live.data?.agents} />
-          <Events change={live.data?.taken_at} />
+          <Events />
         </div>
       </div>
-      {dialog === 'pause' && <PauseDialog close={() => setDialog('')} />}
-      {dialog === 'resume' && <ResumeDialog close={() => setDialog('')} />}
     </Page>
   );
 }
@@ -115,26 +106,12 @@ const Empty = ({ total }: { total: number }): JSX.Element => (
   </p>
 );
 
-/** The last events. They are read again when the fleet has changed, which needs no second stream. */
-function Events({ change }: { change: string | undefined }): JSX.Element {
-  const [events, setEvents] = useState<RemoraEvent[]>();
-  const [error, setError] = useState(''); // instead of events: an empty list would look good
-  useEffect(() => {
-    if (!change) return;
-    const timer = setTimeout(
-      () => {
-        get<{ events: RemoraEvent[] | null }>('/v1/events?limit=100').then(
-          (reply) => {
-            setEvents(reply.events ?? []);
-            setError('');
-          },
-          () => setError('The events could not be loaded.'),
-        );
-      },
-      events ? 500 : 0,
-    );
-    return () => clearTimeout(timer);
-  }, [change]);
+function Events(): JSX.Element {
+  const list = useLoad((signal) => get('/v1/events', { query: { limit: '100' }, signal }), [], {
+    every: 5000,
+    followsStream: true,
+  });
+  const events = list.data?.events ?? [];
   return (
     <Section
       id="events"
@@ -147,9 +124,10 @@ function Events({ change }: { change: string | undefined }): JSX.Element {
           </a>
         </>
       }>
-      {!events?.length && <p class="muted">{error || (events ? 'No events yet.' : 'Loading…')}</p>}
+      <Missing from={list} what="The events" />
+      {list.data && events.length === 0 && <p class="muted">No events yet.</p>}
       <ol class="events">
-        {recent(events ?? []).map((event) => (
+        {recent(events).map((event) => (
           <li key={event.id}>
             <time dateTime={event.at}>{time(event.at)}</time> <EventText event={event} />
           </li>
@@ -169,7 +147,7 @@ function recent(events: RemoraEvent[]): RemoraEvent[] {
     .slice(0, 8);
 }
 
-/** The title of an event, with a button that shows its details. */
+/** The title of an event, with a button that shows its details. These can quote a person. */
 export function EventText({ event }: { event: RemoraEvent }): JSX.Element {
   const short = event.title;
   const text = (
@@ -189,7 +167,7 @@ export function EventText({ event }: { event: RemoraEvent }): JSX.Element {
       {`${short}.` !== event.message && (
         <details>
           <summary>Details</summary>
-          {marked(event.message)}
+          {event.message}
         </details>
       )}
     </div>

@@ -142,7 +142,8 @@ const states: Record<string, string> = {
 };
 
 function State({ row }: { row: Row }): JSX.Element {
-  const text = row.activity || row.summary || row.availability.cause || states[row.state] || row.state;
+  const summary = row.activity || row.summary || row.availability.cause || row.state;
+  const text = states[summary] ?? summary; // a summary can be the name of the state
   const { paused } = row;
   return (
     <>

@@ -82,3 +82,6 @@ export const sentence = (text: string): string => capital(text) + (/[.!?]$/.test
 /** A command line whose words a shell reads as they are. */
 export const command = (...words: string[]): string =>
   words.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+
+/** A flag with its value, or nothing without a value. */
+export const flag = (name: string, value: string | undefined): string[] => (value ? [name, value] : []);

@@ -1,13 +1,13 @@
 // All failovers, switchovers and outages.
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import { get } from './api';
 import { time } from './format';
+import { useLoad } from './load';
 import { FleetPage } from './page';
 import { kindOf, lostWords, outcomeOf, stopped } from './recovery';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
 import type { RecoveryRecord as Recovery } from './types';
-import { Missing, Name, Section, Status, useLoad } from './ui';
+import { Missing, Name, Section, Status } from './ui';
 
 export function RecoveryTable({ list, clusters = false }: { list: Recovery[]; clusters?: boolean }): JSX.Element {
   return (
@@ -78,8 +78,11 @@ const page = 100;
 export function HistoryPage(): JSX.Element {
   const { query } = useLocation();
   const search = query.get('q') ?? '';
-  const [count, setCount] = useState(page);
-  const list = useLoad((signal) => get<Recovery[] | null>('/v1/recoveries?limit=2000', signal), []);
+  const count = Number(query.get('show')) || page; // in the address, so that Back returns to the same row
+  const list = useLoad((signal) => get('/v1/recoveries', { query: { limit: '2000' }, signal }), [], {
+    every: 10_000,
+    followsStream: true,
+  });
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const found = (list.data ?? []).filter(({ intent, acknowledged, error }) => {
     const { cluster, kind, from, to, by, reason, id } = intent;
@@ -117,7 +120,7 @@ export function HistoryPage(): JSX.Element {
         )}
         {found.length > count && (
           <p>
-            <button type="button" onClick={() => setCount(count + page)}>
+            <button type="button" onClick={() => navigate(withQuery({ show: String(count + page) }), true)}>
               Show {Math.min(page, found.length - count)} more
             </button>
           </p>

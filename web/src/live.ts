@@ -1,66 +1,107 @@
 // Live data of the fleet or of one cluster. Each page uses one stream, because a browser opens at
 // most six connections to a server without TLS.
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, clusterPath, now } from './api';
+import { ApiError, now, urlOf } from './api';
 import { navigate } from './router';
 import { openStream, type StreamEvent } from './stream';
-import type { Availability as Answer, ClusterStatus as Cluster, Fleet, FleetChange, ClusterRow as Row } from './types';
+import type { ClusterStatus as Cluster, Fleet, FleetChange, ClusterRow as Row } from './types';
 
 export interface Live<T> {
-  data?: T;
-  at?: number; // when the data were received
-  connected: boolean;
-  lost?: { since: number; error: ApiError };
+  data?: T; // absent while current: the API does not know the cluster
+  at?: number; // when the node last confirmed the data; only while they are not current
+  isCurrent: boolean;
+  lost?: ApiError; // neither current nor lost: the page connects
 }
 
-const cache = new Map<string, { data: unknown; at: number }>(); // shown until a new stream answers
+/** What the banner of a page is about. */
+export type Overview = Fleet | Cluster;
 
-function useLive<T>(path: string, apply: (old: T | undefined, event: StreamEvent) => T | undefined): Live<T> {
-  const [live, setLive] = useState<Live<T>>({ connected: false });
-  useEffect(() => {
-    let state: Live<T> = { connected: false };
-    const kept = cache.get(path) as { data: T; at: number } | undefined;
-    if (kept) state = { ...state, ...kept };
-    let frame = 0;
-    const show = (next: Live<T>): void => {
-      state = next;
-      frame ||= window.setTimeout(() => {
-        // several changes are drawn at once
-        frame = 0;
-        setLive(state);
-      }, 0);
-    };
-    show(state);
-    // Values from an earlier visit must not look current if the node does not answer.
-    const opened = now();
-    const slow = window.setTimeout(() => {
-      if (!state.connected && !state.lost) {
-        show({
-          ...state,
-          lost: { since: state.at ?? opened, error: new ApiError(0, `No answer from ${location.host}`) },
-        });
+export const clustersOf = (data: Overview | undefined): (Row | Cluster)[] =>
+  !data ? [] : 'name' in data ? [data] : (data.clusters ?? []);
+
+/** Sends "change" after each event of a stream, and "return" when a lost node answers again. */
+export const changes = new EventTarget();
+
+const maxAge = 2500; // of data that look current
+
+/** The last data of a stream, and when they were confirmed, by the clock of the browser. */
+interface Kept<T> {
+  data?: T;
+  heard: number;
+}
+
+// These outlast a page, so that the next one knows the age of what it shows.
+const kept = new Map<string, Kept<unknown>>();
+let failure: ApiError | undefined;
+
+function stateOf<T>(path: string): Live<T> {
+  const { data, heard = 0 } = (kept.get(path) ?? {}) as Partial<Kept<T>>;
+  if (!failure && Date.now() - heard < maxAge) return { data, isCurrent: true };
+  return { data, at: heard ? now() - (Date.now() - heard) : undefined, isCurrent: false, lost: failure };
+}
+
+type Apply<T> = (old: T | undefined, event: StreamEvent) => T | undefined;
+
+/** Keeps the data of a stream and their age, until the returned function is called. */
+function follow<T>(path: string, apply: Apply<T>, redraw: () => void): () => void {
+  const last = (kept.get(path) ?? { heard: 0 }) as Kept<T>;
+  kept.set(path, last);
+  const opened = Date.now();
+  let timer = 0;
+  let shown = stateOf<T>(path);
+  const show = (): void => {
+    const next = stateOf<T>(path);
+    if (next.isCurrent && shown.isCurrent && next.data === shown.data) return;
+    shown = next;
+    redraw();
+  };
+  const checkAge = (): void => {
+    clearTimeout(timer);
+    const left = (shown.isCurrent ? last.heard : Math.max(last.heard, opened)) + maxAge - Date.now();
+    if (left > 0) timer = window.setTimeout(checkAge, left);
+    else failure ??= new ApiError(0, `No answer from ${location.host}`);
+    show();
+  };
+  const confirm = (at: number): void => {
+    last.heard = Math.max(last.heard, at);
+    if (failure && Date.now() - at < maxAge) {
+      failure = undefined;
+      changes.dispatchEvent(new Event('return'));
+    }
+    checkAge();
+  };
+  const stream = openStream(() => path, {
+    event(event) {
+      last.data = apply(last.data, event) ?? last.data;
+      changes.dispatchEvent(new Event('change'));
+    },
+    alive: confirm,
+    lost(error) {
+      if (error.status === 401) {
+        navigate(`/ui/login?to=${encodeURIComponent(location.pathname + location.search)}`, true);
+      } else if (error.status === 404) {
+        last.data = undefined;
+        confirm(Date.now());
+      } else {
+        failure = error;
+        show();
       }
-    }, 2000);
-    const stream = openStream(() => path, {
-      event(event) {
-        const data = apply(state.data, event);
-        if (data === undefined) return;
-        const at = now();
-        cache.set(path, { data, at });
-        show({ data, at, connected: true });
-      },
-      lost(error) {
-        if (error.status === 401) navigate(`/ui/login?to=${encodeURIComponent(location.pathname + location.search)}`);
-        show({ ...state, connected: false, lost: { since: state.lost?.since ?? now(), error } });
-      },
-    });
-    return () => {
-      stream.stop();
-      clearTimeout(frame);
-      clearTimeout(slow);
-    };
-  }, [path]);
-  return live;
+    },
+  });
+  checkAge();
+  document.addEventListener('visibilitychange', checkAge); // a browser delays the timers of a hidden page
+  return () => {
+    stream.stop();
+    clearTimeout(timer);
+    document.removeEventListener('visibilitychange', checkAge);
+  };
+}
+
+/** Follows nothing while the path is empty. */
+function useLive<T>(path: string, apply: Apply<T>): Live<T> {
+  const [, setCount] = useState(0);
+  useEffect(() => (path ? follow(path, apply, () => setCount((n) => n + 1)) : undefined), [path]);
+  return stateOf<T>(path);
 }
 
 const severity: Record<string, number> = { no: 0, partly: 1, unknown: 2, yes: 3, standby: 3 };
@@ -86,8 +127,8 @@ export function mergeFleet(old: Fleet, change: FleetChange): Fleet {
   return { ...(change.nodes ? withoutAgents : old), ...rest, nodes: change.nodes ?? old.nodes, clusters: rows };
 }
 
-export const useFleet = (): Live<Fleet> =>
-  useLive<Fleet>('/v1/fleet', (old, { event, data }) => {
+export const useFleet = (isWanted = true): Live<Fleet> =>
+  useLive<Fleet>(isWanted ? urlOf('/v1/fleet') : '', (old, { event, data }) => {
     if (event === 'fleet') {
       const fleet = JSON.parse(data) as Fleet;
       return { ...fleet, nodes: fleet.nodes ?? [], clusters: (fleet.clusters ?? []).sort(compareRows) };
@@ -95,13 +136,10 @@ export const useFleet = (): Live<Fleet> =>
     return event === 'change' && old ? mergeFleet(old, JSON.parse(data)) : undefined;
   });
 
-/** What pages show if the API answers 404 for a cluster. */
-export const noCluster: Answer = { possible: 'unknown', headline: 'This cluster does not exist' };
-
 /** The status of a cluster, and when this page received it. */
 export type Received = Cluster & { received?: number };
 
 export const useCluster = (name: string): Live<Cluster> =>
-  useLive<Received>(clusterPath(name), (_, { event, data }) =>
+  useLive<Received>(name && urlOf('/v1/clusters/{cluster}', { path: { cluster: name } }), (_, { event, data }) =>
     event === 'cluster' ? { ...(JSON.parse(data) as Cluster), received: now() } : undefined,
   );

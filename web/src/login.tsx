@@ -16,7 +16,7 @@ export function LoginPage(): JSX.Element {
     setBusy(true);
     setError('');
     try {
-      await post('/v1/session', { token: token.trim() });
+      await post('/v1/session', { body: { token: token.trim() } });
       forgetSession();
       const to = query.get('to') ?? '';
       navigate(to.startsWith('/ui/') ? to : '/ui/', true);
@@ -60,8 +60,9 @@ export function LoginPage(): JSX.Element {
         <div id="token-help" class="help">
           <p>
             An administrator creates a token on a node. The role <b>read</b> shows everything, <b>operate</b> also
-            permits changes:
+            permits changes. The first token must have the role <b>admin</b>:
           </p>
+          <Command>remora token create admin --role admin</Command>
           <Command>remora token create NAME --role operate</Command>
         </div>
       </div>

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { render } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import './style/base.css';
 import './style/frame.css';
 import './style/tables.css';
@@ -12,12 +13,20 @@ import { DoctorPage } from './doctor';
 import { FleetPage } from './fleet';
 import { HistoryPage } from './history';
 import { LoginPage } from './login';
+import { keepPlaces } from './place';
 import { RecoveryPage } from './recovery';
 import { followLinks, useLocation } from './router';
 import { StoresPage } from './stores';
 
 function App(): JSX.Element {
-  const [, , page, ...rest] = useLocation().path.split('/');
+  const { path } = useLocation();
+  const before = useRef(path);
+  useLayoutEffect(() => {
+    // The keyboard and screen readers continue in the new page.
+    if (before.current !== path) document.getElementById('main')?.focus({ preventScroll: true });
+    before.current = path;
+  }, [path]);
+  const [, , page, ...rest] = path.split('/');
   const name = decode(rest.join('/'));
   switch (page) {
     case 'clusters':
@@ -48,4 +57,5 @@ function decode(text: string): string {
 }
 
 followLinks();
+keepPlaces();
 render(<App />, document.getElementById('app')!);

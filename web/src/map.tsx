@@ -1,16 +1,18 @@
 // The map of a cluster: each proxy with the server to which it sends writes, and the replication tree.
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useAction } from './acting';
 import { drawLines, type Line, place } from './map_layout';
 import { plural } from './format';
-import { type Act, lagOf, serverState, ServerCard, versionOf } from './server';
+import { lagOf, serverState, ServerCard, versionOf } from './server';
 import type { ClusterStatus as Cluster, ServerStatus as Server, TopologyProxy as Proxy } from './types';
 import { Name, Status, type Tone } from './ui';
 
-export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JSX.Element {
+export function ClusterMap({ cluster }: { cluster: Cluster }): JSX.Element {
   const map = useRef<HTMLDivElement>(null);
   const [lines, setLines] = useState<Line[]>([]);
   const [dragging, setDragging] = useState(false);
+  const mayMove = !!useAction('move') && !cluster.observed;
   const draw = (): void => {
     const next = drawLines(map.current!);
     setLines((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next));
@@ -43,10 +45,10 @@ export function ClusterMap({ cluster, act }: { cluster: Cluster; act: Act }): JS
         <Proxies cluster={cluster} />
       </div>
       <div class="servers">
-        <h3 id="h-servers">Servers {!cluster.observed && <small>(drag a replica onto its new source)</small>}</h3>
+        <h3 id="h-servers">Servers {mayMove && <small>(drag a replica onto its new source)</small>}</h3>
         <ul aria-labelledby="h-servers">
           {places.map(({ server, column, row }) => (
-            <Server key={server.addr} server={server} cluster={cluster} act={act} column={column} row={row} />
+            <Server key={server.addr} server={server} cluster={cluster} column={column} row={row} />
           ))}
         </ul>
       </div>
@@ -126,17 +128,16 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
 function Server({
   server,
   cluster,
-  act,
   column,
   row,
 }: {
   server: Server;
   cluster: Cluster;
-  act: Act;
   column: number;
   row: number;
 }): JSX.Element {
   const [over, setOver] = useState(false);
+  const move = useAction('move');
   const { addr } = server;
   const { tone, word, text } = serverState(server, cluster);
   const primary = addr === cluster.primary;
@@ -144,7 +145,8 @@ function Server({
     event.preventDefault();
     setOver(false);
     const other = event.dataTransfer?.getData('text/plain');
-    if (cluster.servers?.some((server) => server.addr === other) && other !== addr) act('move', other!, addr);
+    if (cluster.servers?.some((server) => server.addr === other) && other !== addr)
+      move?.({ cluster: cluster.name, subject: other, option: addr });
   };
   const drop = {
     onDragOver: (event: DragEvent) => {
@@ -154,7 +156,8 @@ function Server({
     onDragLeave: () => setOver(false),
     onDrop: dropped,
   };
-  const drag = !primary &&
+  const drag = move &&
+    !primary &&
     server.role === 'replica' && {
       draggable: true,
       onDragStart: (event: DragEvent) => event.dataTransfer?.setData('text/plain', addr),
@@ -170,7 +173,7 @@ function Server({
       {...drop}
       {...drag}>
       <span class="icon" aria-hidden="true" />
-      <ServerCard server={server} cluster={cluster} act={act} />
+      <ServerCard server={server} cluster={cluster} />
       <Status tone={tone}>{word}</Status>
       <Chips server={server} cluster={cluster} />
       <small>{[text, server.data_center, versionOf(server)].filter(Boolean).join(' · ')}</small>

@@ -1,7 +1,10 @@
 // The nodes: each has a sidecar, a lease and a ProxySQL.
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
+import { get } from './api';
 import { capital } from './format';
+import type { Overview } from './live';
+import { useLoad } from './load';
 import type { AgentSummary, NodeStatus as Node } from './types';
 import { Name, Section, Status, type Tone, prose } from './ui';
 
@@ -29,6 +32,22 @@ function proxyOf(node: Node): [Tone, string] {
 }
 const troubled = (node: Node): boolean =>
   sidecarOf(node)[0] !== 'ok' || proxyOf(node)[0] !== 'ok' || !!node.problems?.length;
+
+let known: Node[] | undefined; // the pages of a cluster have no list of their own
+
+/** The voters to which a person can turn if this node does not answer. */
+export function useOtherNodes(data: Overview | undefined): Node[] {
+  const isOfCluster = !!data && 'name' in data;
+  if (data && !isOfCluster) known = data.nodes ?? [];
+  useLoad(
+    async (signal) => {
+      if (isOfCluster) known = (await get('/v1/fleet', { signal })).nodes ?? [];
+    },
+    [isOfCluster],
+    { every: 300_000 },
+  );
+  return (known ?? []).filter(({ api, membership }) => api && api !== location.host && membership !== 'agent');
+}
 
 export function Nodes({ nodes, agents }: { nodes: Node[]; agents?: AgentSummary | undefined }): JSX.Element {
   const [all, setAll] = useState(false);

@@ -1,8 +1,8 @@
 // The long operations of a cluster: their servers, their progress, and buttons to pause, resume and cancel them.
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { clusterPath, post } from './api';
-import { Dialog } from './dialog';
+import { ActionButton, usePermits } from './acting';
+import { by, post } from './api';
+import { type ActionProps, Dialog, type Run } from './dialog';
 import { capital, command, duration, isTime, seconds, time } from './format';
 import type { Operation, Task } from './types';
 import { Name, Section, Status, type Tone, prose } from './ui';
@@ -30,15 +30,54 @@ export const Operations = ({ list }: { list: Operation[] | null | undefined }): 
 
 type Action = 'pause' | 'resume' | 'cancel';
 
-const effects: Record<Action, string> = {
-  pause: 'Remora starts nothing new. A copy runs to its end, and a stopped server returns to service first.',
-  resume: 'Remora continues. After a failed copy it copies again, but it does not repeat a restart command.',
-  cancel: 'A copy ends at once. A rolling restart returns a stopped server to service first.',
-};
+/** What an action does to an operation in its present state. */
+function effectOf(action: Action, { kind, state, started_at }: Operation): string {
+  const copies = ['add', 'rejoin', 'site_rebuild'].includes(kind ?? '');
+  const restarts = kind === 'rolling_restart';
+  if (action === 'resume') {
+    if (restarts) return 'Remora continues. It does not repeat a restart command.';
+    return copies ? 'Remora continues. After a failed copy it copies again.' : 'Remora continues.';
+  }
+  if (state === 'expired') return 'Remora no longer reports this operation.';
+  if (!isTime(started_at))
+    return action === 'pause'
+      ? 'It does not start until somebody resumes it.'
+      : 'It will not start. Nothing else changes.';
+  const texts = [
+    action === 'pause' ? 'Remora starts no further step until somebody resumes it.' : 'Remora starts no further step.',
+    copies && (action === 'pause' ? 'A copy runs to its end.' : 'A copy ends at once.'),
+    restarts && 'A stopped server returns to service first.',
+  ];
+  return texts.filter(Boolean).join(' ');
+}
+
+export function ControlDialog({ cluster, status, subject: id, option, close }: ActionProps): JSX.Element {
+  const action = option as Action;
+  const operation = cluster.operations?.find((x) => x.id === id);
+  const run = async ({ plan }: Run): Promise<string> => {
+    const path = { cluster: cluster.name, id };
+    const changed = await post('/v1/clusters/{cluster}/operations/{id}/control', { path, body: { action, by }, plan });
+    return `Operation ${id} is ${changed.is_cancelling ? 'being cancelled' : changed.state}.`;
+  };
+  return (
+    <Dialog
+      title={`${capital(action)} ${id}`}
+      label={`${capital(action)} the operation`}
+      command={command('remora', 'operation', action, id)}
+      preview={status}
+      run={operation && run}
+      close={close}>
+      <div>
+        {operation && <h3>{title(operation)}</h3>}
+        <p>{operation ? effectOf(action, operation) : 'This operation has ended.'}</p>
+      </div>
+    </Dialog>
+  );
+}
 
 function OperationCard({ operation }: { operation: Operation }): JSX.Element {
   const { id = '', cluster, state, message, remedy, progress, start_at } = operation;
-  const [action, setAction] = useState<Action>();
+  const mayResume = usePermits()(`post /v1/clusters/{cluster}/operations/${operation.kind}`); // as for its start
   const actions: Action[] =
     state === 'expired' || operation.kind === 'move' || operation.kind?.startsWith('site_')
       ? ['cancel']
@@ -59,11 +98,13 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
           {!isTime(operation.started_at) && isTime(start_at) && `, starts at ${time(start_at)}\u00a0UTC`}
         </span>
         <div class="buttons right">
-          {actions.map((x) => (
-            <button key={x} type="button" onClick={() => setAction(x)}>
-              {capital(x)}…
-            </button>
-          ))}
+          {actions
+            .filter((x) => x !== 'resume' || mayResume)
+            .map((x) => (
+              <ActionButton key={x} kind="control" cluster={cluster} subject={id} option={x}>
+                {capital(x)}
+              </ActionButton>
+            ))}
         </div>
       </div>
       {[message, progress?.activity, remedy].map((text) => text && <p key={text}>{prose(text)}</p>)}
@@ -79,18 +120,6 @@ function OperationCard({ operation }: { operation: Operation }): JSX.Element {
           <TaskItem key={index} task={task} current={tones[state] ?? 'bad'} />
         ))}
       </ol>
-      {action && (
-        <Dialog
-          title={`${capital(action)} ${id}`}
-          label={`${capital(action)} the operation`}
-          command={command('remora', 'operation', action, id)}
-          close={() => setAction(undefined)}
-          run={async () =>
-            void (await post(clusterPath(cluster, 'operations', id, 'control'), { action, by: 'web UI' }))
-          }>
-          <p>{effects[action]}</p>
-        </Dialog>
-      )}
     </div>
   );
 }

@@ -1,12 +1,16 @@
-// The frame of every page: navigation, answer, content.
+// The frame of every page: navigation, banner, content, and the dialog of an action.
 import type { ComponentChildren, JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { Acting, type Action } from './acting';
+import { ActionHost } from './action_host';
+import { Banner, Connection } from './answer';
 import { remove } from './api';
-import { AnswerBand, Connection } from './answer';
-import { type Live, useFleet } from './live';
+import { type Live, type Overview, clustersOf, useFleet } from './live';
+import { pausesOf } from './notices';
 import { navigate } from './router';
-import type { Availability as Answer, Session } from './types';
-import { plural } from './format';
+import type { Session } from './types';
 import { useSession } from './session';
+import { Quotes } from './ui';
 
 const links: [string, string][] = [
   ['/ui/', 'Clusters'],
@@ -18,21 +22,16 @@ const links: [string, string][] = [
 
 interface Props {
   nav: string; // the link of the navigation to which this page belongs
-  live: Live<unknown>;
-  answer: Answer | undefined;
-  path?: ComponentChildren;
-  advice?: ComponentChildren;
-  button?: ComponentChildren;
-  cluster?: string;
-  nodes?: { name: string; api: string }[];
-  brief?: boolean;
+  live: Live<Overview>;
+  path?: ComponentChildren; // where this page is
   children: ComponentChildren;
 }
 
-export function Page({ nav, live, children, ...answer }: Props): JSX.Element {
+export function Page({ nav, live, path, children }: Props): JSX.Element {
   const session = useSession();
+  const [action, open] = useState<Action>();
   return (
-    <>
+    <Acting.Provider value={{ role: session?.role ?? '', isCurrent: live.isCurrent, open }}>
       <a class="skip" href="#main">
         Go to the content
       </a>
@@ -62,16 +61,26 @@ export function Page({ nav, live, children, ...answer }: Props): JSX.Element {
         </div>
       </header>
       <main id="main" tabIndex={-1}>
-        <AnswerBand live={live} {...answer} />
-        <div class={`page ${live.lost ? 'is-old' : ''}`}>{children}</div>
+        <Quotes.Provider value={reasonsIn(live.data)}>
+          <Banner live={live} path={path} />
+          <div class={`page ${live.isCurrent ? '' : 'is-old'}`}>{children}</div>
+          {action && <ActionHost key={action} action={action} close={() => open(undefined)} />}
+        </Quotes.Provider>
       </main>
-    </>
+    </Acting.Provider>
   );
+}
+
+/** The reasons that people have given. Findings and refusals quote them. */
+function reasonsIn(data: Overview | undefined): string[] {
+  const pauses = clustersOf(data).flatMap(({ paused }) => pausesOf(paused));
+  const work = data && 'name' in data ? [...(data.downtimes ?? []), ...(data.operations ?? [])] : [];
+  return [...pauses, ...work].map(({ reason = '' }) => reason).filter((reason) => reason.includes('`'));
 }
 
 function Logout({ session }: { session: Session }): JSX.Element {
   const run = async (): Promise<void> => {
-    await remove('/v1/session');
+    await remove('/v1/session', {});
     navigate('/ui/login');
   };
   return (
@@ -81,32 +90,15 @@ function Logout({ session }: { session: Session }): JSX.Element {
   );
 }
 
-/** A page about the whole fleet, except for the list of clusters. */
-export function FleetPage({
-  nav,
-  title,
-  children,
-}: {
-  nav: string;
-  title: string;
-  children: ComponentChildren;
-}): JSX.Element {
-  const live = useFleet();
-  const paused = live.data?.clusters?.filter((row) => row.paused).length ?? 0;
-  return (
-    <Page
-      brief
-      nav={nav}
-      live={live}
-      answer={live.data?.availability}
-      nodes={live.data?.nodes ?? []}
-      path={
-        <>
-          <a href="/ui/">Clusters</a> / <b>{title}</b>
-        </>
-      }
-      advice={paused ? `${plural(paused, 'cluster is', 'clusters are')} paused.` : 'No cluster has an outage.'}>
-      {children}
-    </Page>
-  );
-}
+export const Path = ({ title }: { title: ComponentChildren }): JSX.Element => (
+  <>
+    <a href="/ui/">Clusters</a> / <b>{title}</b>
+  </>
+);
+
+/** A page about the whole fleet that does not need the list of clusters. */
+export const FleetPage = ({ nav, title, children }: Omit<Props, 'live'> & { title: string }): JSX.Element => (
+  <Page nav={nav} live={useFleet()} path={<Path title={title} />}>
+    {children}
+  </Page>
+);

@@ -1,17 +1,17 @@
 // A failover or switchover: live while it runs, and the permanent record after it.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { adviceFor } from './answer';
-import { get } from './api';
-import { capital, exact, minute } from './format';
-import { noCluster, useCluster } from './live';
+import { ApiError, get, urlOf } from './api';
+import { capital, exact, minute, sentence } from './format';
+import { useCluster, useFleet } from './live';
+import { useLoad } from './load';
 import { Page } from './page';
 import { clusterLink } from './router';
 import { RescuedFiles } from './rescued';
 import { Timeline } from './timeline';
 import type { ClusterStatus as Cluster, HookResult as Hook, RecoveryRecord as Recovery } from './types';
 import { duration, seconds } from './format';
-import { Command, Facts, Missing, Name, Section, Status, type Tone, prose, useLoad } from './ui';
+import { Command, Facts, Missing, Name, Section, Status, type Tone, prose } from './ui';
 
 export const kindOf = (recovery: Recovery): string =>
   ({ failover: 'Failover', switchover: 'Switchover', outage: 'Outage', suppressed: 'Suppressed failover' })[
@@ -37,36 +37,37 @@ export function stopped({ writes, intent }: Recovery): string {
 export const lostWords = ({ loss }: Recovery): string => (loss ? loss.summary || '–' : 'not known yet');
 
 export function RecoveryPage({ id }: { id: string }): JSX.Element {
-  // The ID of a request does not contain the name of the cluster. Then only the record has it.
-  const [recorded, setRecorded] = useState<string>();
-  const name = recorded ?? /^(.+)-\d+(\.\d+)?$/.exec(id)?.[1] ?? '';
+  const [name, setName] = useState(''); // only the record knows the cluster
   const live = useCluster(name);
   const cluster = live.data;
-  const missing = live.lost?.error.status === 404;
+  const hasCluster = !!name && !(live.isCurrent && !cluster); // it may have been removed
+  const fleet = useFleet(!hasCluster);
   const open = cluster?.recovery?.intent.id === id ? cluster.recovery : undefined;
   const last = cluster?.last?.intent.id === id ? cluster.last : undefined;
   // The record is read again when the recovery or its hooks end, or when more losses are known.
   const record = useLoad(
-    (signal) => get<Recovery>(`/v1/recoveries/${encodeURIComponent(id)}`, signal),
+    (signal) => get('/v1/recoveries/{id}', { path: { id }, signal }),
     [id, !!open, JSON.stringify(last)],
+    { every: 5000 },
   );
-  useEffect(() => setRecorded(record.data?.intent.cluster), [record.data?.intent.cluster]);
+  useEffect(() => setName(record.data?.intent.cluster ?? ''), [record.data?.intent.cluster]);
+  const isUnknown = record.error instanceof ApiError && record.error.status === 404;
   const recovery = open ? { ...open, loss: { summary: 'not known yet' } } : record.data;
   return (
     <Page
       nav="/ui/history"
-      live={missing ? { connected: true } : live}
-      answer={missing ? noCluster : cluster?.availability}
-      cluster={name}
-      brief={!open}
-      advice={cluster && adviceFor(cluster)}
+      live={hasCluster ? live : fleet}
       path={
         <>
           <a href="/ui/">Clusters</a> /{' '}
-          <a href={clusterLink(name)}>
-            <Name>{name}</Name>
-          </a>{' '}
-          /{' '}
+          {name && (
+            <>
+              <a href={clusterLink(name)}>
+                <Name>{name}</Name>
+              </a>{' '}
+              /{' '}
+            </>
+          )}
           <b>
             {recovery ? (
               <>
@@ -82,7 +83,13 @@ export function RecoveryPage({ id }: { id: string }): JSX.Element {
         <Record recovery={recovery} cluster={cluster} running={!!open} />
       ) : (
         <Section id="record" title="Recovery">
-          <Missing from={record} what={`Recovery ${id}`} />
+          {isUnknown ? (
+            <p>
+              The history has no recovery <Name>{id}</Name>. <a href="/ui/history">Show all recoveries</a>
+            </p>
+          ) : (
+            <Missing from={record} what={`Recovery ${id}`} />
+          )}
         </Section>
       )}
     </Page>
@@ -139,7 +146,7 @@ function Record({
                 </>
               ),
             ],
-            ['Cause', prose(intent.reason)],
+            ['Cause', intent.by ? sentence(intent.reason) : prose(intent.reason)],
             [
               'Lost',
               <>
@@ -157,7 +164,10 @@ function Record({
                 )}
               </>,
             ],
-            [['outage', 'suppressed'].includes(intent.kind) ? 'Reason' : 'Error', error && prose(error)],
+            [
+              ['outage', 'suppressed'].includes(intent.kind) ? 'Reason' : 'Error',
+              error && (intent.kind === 'suppressed' ? sentence(error) : prose(error)),
+            ],
             ['Asked by', intent.by && <Name>{intent.by}</Name>],
             [
               'Next failover',
@@ -212,7 +222,7 @@ const Evidence = ({ recovery }: { recovery: Recovery }): JSX.Element => (
     <Command>{`remora recovery show ${recovery.intent.id} --report`}</Command>
     <p>
       <a
-        href={`/v1/recoveries/${encodeURIComponent(recovery.intent.id)}/report?format=html`}
+        href={urlOf('/v1/recoveries/{id}/report', { path: { id: recovery.intent.id }, query: { format: 'html' } })}
         target="_blank"
         rel="noreferrer">
         Open the report

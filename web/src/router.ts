@@ -1,17 +1,16 @@
 // The address of the page selects what it shows. Links work without a reload.
 import { useEffect, useState } from 'preact/hooks';
+import { newPlace } from './place';
 
 const changed = new EventTarget();
 
 export function navigate(to: string, replace = false): void {
   if (to === location.pathname + location.search) return;
-  const path = location.pathname;
-  history[replace ? 'replaceState' : 'pushState'](null, '', to);
+  const isOtherPage = new URL(to, location.origin).pathname !== location.pathname;
+  if (replace) history.replaceState(history.state, '', to);
+  else history.pushState(newPlace(), '', to);
   changed.dispatchEvent(new Event('change'));
-  if (location.pathname !== path) {
-    window.scrollTo(0, 0);
-    document.getElementById('main')?.focus({ preventScroll: true }); // screen readers continue there
-  }
+  if (isOtherPage) window.scrollTo(0, 0);
 }
 
 export function useLocation(): { path: string; query: URLSearchParams } {

@@ -2,24 +2,11 @@
 import type { JSX } from 'preact';
 import type { Received as Cluster } from './live';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ActionButton } from './acting';
 import { now } from './api';
 import { duration, plural, seconds, time } from './format';
 import type { ServerStatus as Server } from './types';
 import { Ago, Facts, Name, type Tone } from './ui';
-
-export type Action =
-  | 'switchover'
-  | 'failover'
-  | 'pause'
-  | 'resume'
-  | 'resume all'
-  | 'acknowledge'
-  | 'downtime'
-  | 'move'
-  | 'rejoin'
-  | 'forget'
-  | 'manage';
-export type Act = (action: Action, server?: string, below?: string) => void;
 
 export const versionOf = (server: Server): string => (server.version ?? '').replace(/-.*/, '');
 
@@ -85,7 +72,7 @@ function placeCard(card: HTMLElement, server: Element): void {
 }
 
 /** The name of a server. It opens the details. */
-export function ServerCard({ server, cluster, act }: { server: Server; cluster: Cluster; act: Act }): JSX.Element {
+export function ServerCard({ server, cluster }: { server: Server; cluster: Cluster }): JSX.Element {
   const id = useId();
   const button = useRef<HTMLButtonElement>(null);
   const card = useRef<HTMLDivElement>(null);
@@ -111,27 +98,19 @@ export function ServerCard({ server, cluster, act }: { server: Server; cluster: 
         role="dialog"
         aria-label={`Details of ${server.addr}`}
         onBeforeToggle={toggle}>
-        {open && (
-          <Details
-            server={server}
-            cluster={cluster}
-            act={(action) => {
-              card.current?.hidePopover();
-              act(action, server.addr);
-            }}
-          />
-        )}
+        {open && <Details server={server} cluster={cluster} />}
       </div>
     </>
   );
 }
 
-function Details({ server, cluster, act }: { server: Server; cluster: Cluster; act: Act }): JSX.Element {
+function Details({ server, cluster }: { server: Server; cluster: Cluster }): JSX.Element {
   const { addr, observers: watchers, reading_age: read } = server;
   const seen = (watchers ?? []).filter((watcher) => watcher.reach === 'answered');
   const isPrimary = addr === cluster.primary;
   const replicates = server.role === 'replica';
-  const inDowntime = cluster.downtimes?.some((entry) => entry.server === addr);
+  const isReplica = replicates && !isPrimary;
+  const on = { cluster: cluster.name, subject: addr };
   const tags = Object.entries(server.tags ?? {}).map(([name, value]) => (value ? `${name}=${value}` : name));
   const age = seconds(read); // when the page received it
   const received = cluster.received ?? now();
@@ -157,34 +136,64 @@ function Details({ server, cluster, act }: { server: Server; cluster: Cluster; a
       />
       <div class="buttons">
         {isPrimary && (
-          <button type="button" onClick={() => act('switchover')}>
-            Switch over…
-          </button>
+          <ActionButton kind="switchover" cluster={cluster.name}>
+            Switch over
+          </ActionButton>
         )}
-        {replicates && !isPrimary && (
-          <button type="button" onClick={() => act('switchover')}>
-            Promote…
-          </button>
+        {isReplica && (
+          <ActionButton kind="switchover" {...on}>
+            Promote
+          </ActionButton>
         )}
-        {replicates && !isPrimary && (
-          <button type="button" onClick={() => act('move')}>
-            Move…
-          </button>
+        {isReplica && (
+          <ActionButton kind="move" {...on}>
+            Move
+          </ActionButton>
+        )}
+        <ServiceButtons cluster={cluster} server={addr} />
+        {isReplica && (server.io !== 'no' || server.sql !== 'no') && (
+          <ActionButton kind="stop" {...on}>
+            Stop replication
+          </ActionButton>
+        )}
+        {isReplica && (server.io === 'no' || server.sql === 'no') && (
+          <ActionButton kind="start" {...on}>
+            Start replication
+          </ActionButton>
         )}
         {!isPrimary && (
-          <button type="button" onClick={() => act('rejoin')}>
-            Rejoin…
-          </button>
+          <ActionButton kind="rejoin" {...on}>
+            Rejoin
+          </ActionButton>
         )}
-        <button type="button" onClick={() => act('downtime')}>
-          {inDowntime ? 'Change downtime…' : 'Start downtime…'}
-        </button>
         {!isPrimary && server.reach !== 'up' && (
-          <button type="button" onClick={() => act('forget')}>
-            Forget…
-          </button>
+          <ActionButton kind="forget" {...on}>
+            Forget
+          </ActionButton>
         )}
       </div>
+    </>
+  );
+}
+
+/** Takes a server out of service, or returns it. */
+export function ServiceButtons({ cluster, server }: { cluster: Cluster; server: string }): JSX.Element {
+  const downtime = cluster.downtimes?.find((entry) => entry.server === server);
+  const on = { cluster: cluster.name, subject: server };
+  if (downtime && !downtime.until)
+    return (
+      <ActionButton kind="undrain" {...on}>
+        Undrain
+      </ActionButton>
+    );
+  return (
+    <>
+      <ActionButton kind="drain" {...on}>
+        Drain
+      </ActionButton>
+      <ActionButton kind="downtime" {...on}>
+        {downtime ? 'Change downtime' : 'Start downtime'}
+      </ActionButton>
     </>
   );
 }

@@ -1,17 +1,13 @@
 // Who is logged in.
-import { useEffect, useState } from 'preact/hooks';
 import { get } from './api';
+import { useLoad } from './load';
 import type { Session } from './types';
 
-let session: Promise<Session> | undefined;
+let session: Session | undefined; // of the last page, until the new answer arrives
 
 export const forgetSession = (): void => void (session = undefined);
 
 export function useSession(): Session | undefined {
-  const [value, setValue] = useState<Session>();
-  useEffect(() => {
-    session ??= get<Session>('/v1/session');
-    session.then(setValue, () => (session = undefined)); // the stream reports a missing connection
-  }, []);
-  return value;
+  useLoad(async (signal) => (session = await get('/v1/session', { signal })), []);
+  return session;
 }

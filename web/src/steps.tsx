@@ -1,5 +1,6 @@
 // What an operator can do: the next step, and the ones after it.
 import type { JSX } from 'preact';
+import { AdviceButtons } from './advice';
 import type { AdviceAction as Action } from './types';
 import { Command, marked } from './ui';
 
@@ -7,7 +8,7 @@ import { Command, marked } from './ui';
 export const forOperator = (actions: Action[] = []): Action | undefined =>
   actions[0]?.kind === 'wait' ? undefined : actions[0];
 
-export function Steps({ actions = [] }: { actions: Action[] | undefined }): JSX.Element {
+export function Steps({ actions, cluster }: { actions: Action[]; cluster: string }): JSX.Element {
   const list = actions.filter((a, i) => actions.findIndex((o) => o.text === a.text && o.command === a.command) === i);
   return (
     <>
@@ -19,7 +20,10 @@ export function Steps({ actions = [] }: { actions: Action[] | undefined }): JSX.
             {marked(page ? `${text} See ${page}.` : text)}
           </p>
           {progress && <progress max={progress.total} value={progress.done} aria-label="Applied transactions" />}
-          {command && <Command>{command}</Command>}
+          <div class="do">
+            <AdviceButtons advice={list[i]!} cluster={cluster} />
+            {command && <Command>{command}</Command>}
+          </div>
         </div>
       ))}
     </>

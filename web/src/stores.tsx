@@ -1,27 +1,30 @@
 // What the KV stores hold, and the files that sidecars render from them.
 import type { JSX } from 'preact';
 import type { TopologyStored as Store, TopologyFile as File } from './types';
-import { useState } from 'preact/hooks';
-import { PublishDialog } from './actions_server';
-import { ApiError, clusterPath, get } from './api';
+import { ActionButton } from './acting';
+import { ApiError, get } from './api';
 import { plural } from './format';
 import { useFleet } from './live';
-import { FleetPage } from './page';
+import { useLoad } from './load';
+import { Page, Path } from './page';
 import { navigate, useLocation, withQuery } from './router';
-import { Missing, Name, Section, Status, prose, useLoad } from './ui';
+import { Missing, Name, Section, Status, prose } from './ui';
 
 export function StoresPage(): JSX.Element {
   const { query } = useLocation();
+  const live = useFleet();
+  const names = live.data?.clusters?.map((row) => row.name).sort() ?? [];
+  const name = query.get('cluster') || names[0];
   return (
-    <FleetPage nav="/ui/stores" title="Stores">
-      <Stores chosen={query.get('cluster') ?? ''} />
-    </FleetPage>
+    <Page nav="/ui/stores" live={live} path={<Path title="Stores" />}>
+      {name && <Stores name={name} names={names} />}
+    </Page>
   );
 }
 
 async function readStores(cluster: string, signal: AbortSignal): Promise<Store[]> {
   try {
-    return (await get<{ stores: Store[] | null }>(clusterPath(cluster, 'kv'), signal)).stores ?? [];
+    return (await get('/v1/clusters/{cluster}/kv', { path: { cluster }, signal })).stores ?? [];
   } catch (error) {
     // The only reason for this status is that no store is configured.
     if (error instanceof ApiError && error.status === 400) return [];
@@ -29,22 +32,17 @@ async function readStores(cluster: string, signal: AbortSignal): Promise<Store[]
   }
 }
 
-function Stores({ chosen }: { chosen: string }): JSX.Element {
-  const names =
-    useFleet()
-      .data?.clusters?.map((row) => row.name)
-      .sort() ?? [];
-  const name = chosen || names[0] || '';
-  const [dialog, setDialog] = useState(false);
-  const stores = useLoad(async (signal) => (name ? readStores(name, signal) : undefined), [name]);
-  const snapshot = useLoad(
-    async (signal) =>
-      name
-        ? await get<{ files?: File[]; route?: { epoch: number } }>(clusterPath(name, 'snapshot'), signal)
-        : undefined,
+const refresh = { every: 3000, followsStream: true };
+
+function Stores({ name, names }: { name: string; names: string[] }): JSX.Element {
+  const stores = useLoad((signal) => readStores(name, signal), [name], refresh);
+  const input = useLoad(
+    (signal) => get('/v1/clusters/{cluster}/snapshot', { path: { cluster: name }, signal }),
     [name],
+    refresh,
   );
-  const epoch = snapshot.data?.route?.epoch;
+  const snapshot = input.loading ? undefined : input.data?.snapshot; // that of another cluster has another epoch
+  const epoch = snapshot?.route.epoch;
   return (
     <>
       <Section
@@ -63,13 +61,10 @@ function Stores({ chosen }: { chosen: string }): JSX.Element {
             </label>
             {epoch !== undefined && <span class="muted">Current route: epoch {epoch}</span>}
             <div class="buttons right">
-              <button type="button" onClick={stores.reload}>
-                Read again
-              </button>
               {!!stores.data?.length && (
-                <button type="button" onClick={() => setDialog(true)}>
-                  Write the route again…
-                </button>
+                <ActionButton kind="publish" cluster={name}>
+                  Write the route again
+                </ActionButton>
               )}
             </div>
           </>
@@ -77,24 +72,13 @@ function Stores({ chosen }: { chosen: string }): JSX.Element {
         <Missing from={stores} what="The stores" />
         {stores.data?.length === 0 && <p class="muted">No KV store is configured.</p>}
         <ul class="findings">
-          {stores.data?.map((store) => (
-            <StoreItem key={store.store} store={store} epoch={epoch} />
-          ))}
+          {!stores.loading && stores.data?.map((store) => <StoreItem key={store.store} store={store} epoch={epoch} />)}
         </ul>
       </Section>
       <Section id="files" title="Rendered files">
-        <Missing from={snapshot} what="The list of files" />
-        <Files files={snapshot.data ? (snapshot.data.files ?? []) : undefined} />
+        <Missing from={input} what="The list of files" />
+        <Files files={snapshot && (snapshot.files ?? [])} />
       </Section>
-      {dialog && (
-        <PublishDialog
-          cluster={name}
-          close={() => {
-            setDialog(false);
-            stores.reload();
-          }}
-        />
-      )}
     </>
   );
 }

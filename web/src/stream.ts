@@ -29,27 +29,31 @@ export function parseEvents(text: string, emit: (event: StreamEvent) => void): s
   return rest;
 }
 
-const silence = 20_000; // the server sends a comment every 15 s
+const silence = 1800; // the server sends a comment every second
+const connectTime = 10_000;
 const retry = 1000;
 
 interface Handlers {
   event(event: StreamEvent): void;
-  lost(error: ApiError): void;
+  /** The events until now were current at this time of the browser's clock. */
+  alive?(at: number): void;
+  lost?(error: ApiError): void;
 }
 
-/** Reads a stream until stop() is called, and connects again after each failure. */
+/** Reads a stream until stop() is called. It connects again after a failure and after silence. */
 export function openStream(path: () => string, on: Handlers): { stop(): void } {
   let control = new AbortController();
   let stopped = false;
   let timer = 0;
+  const watch = (limit: number): void => {
+    clearTimeout(timer);
+    timer = window.setTimeout(() => control.abort('silence'), limit);
+  };
 
   async function read(): Promise<void> {
     control = new AbortController();
-    const watch = (): void => {
-      clearTimeout(timer);
-      timer = window.setTimeout(() => control.abort(), silence);
-    };
-    watch();
+    watch(connectTime);
+    const asked = Date.now();
     const response = await fetch(path(), { headers: { Accept: 'text/event-stream' }, signal: control.signal });
     readClock(response);
     if (!response.ok || !response.body) await fail(response);
@@ -60,26 +64,28 @@ export function openStream(path: () => string, on: Handlers): { stop(): void } {
       // A node ends the stream when the leader changes, and after one event if there is no leader.
       if (done && answered) return;
       if (done) throw new ApiError(0, `${location.host} closed the connection`);
-      watch();
+      watch(silence);
+      // A node that was frozen can answer with what it knew before, so the first event is as old as the request.
+      const at = answered ? Date.now() : asked;
       rest = parseEvents(rest + value, (event) => {
         answered = true;
         on.event(event);
       });
+      if (answered && !rest) on.alive?.(at);
     }
   }
 
   async function run(): Promise<void> {
     while (!stopped) {
+      const began = performance.now();
       try {
-        const began = performance.now();
         await read();
-        await new Promise((resolve) => setTimeout(resolve, began + retry - performance.now()));
       } catch (error) {
-        clearTimeout(timer);
         if (stopped) return;
-        on.lost(error instanceof ApiError ? error : new ApiError(0, `No connection to ${location.host}`));
-        await new Promise((resolve) => setTimeout(resolve, retry));
+        const known = error instanceof ApiError ? error : new ApiError(0, `No connection to ${location.host}`);
+        if (control.signal.reason !== 'silence') on.lost?.(known); // the age of the data shows a silence
       }
+      await new Promise((resolve) => setTimeout(resolve, began + retry - performance.now()));
     }
   }
 

@@ -1,120 +1,112 @@
 // The dialog that changes the primary: a switchover, or a failover that can lose transactions.
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { clusterPath, newID, post } from './api';
+import { useContext, useEffect, useState } from 'preact/hooks';
+import { by, get, newID, post, preview } from './api';
 import { Candidates } from './candidates';
-import { Dialog, Failure, Field, Refusals } from './dialog';
-import { command, duration, plural } from './format';
+import { type ActionProps, Dialog, Field, Refusals, type Run } from './dialog';
+import { command, duration, flag, plural } from './format';
+import { sleep, useLoad } from './load';
 import { proxyState } from './map';
+import { Situation, Verdict, replyOf, useDryRun } from './preview';
 import { navigate, recoveryLink } from './router';
 import { stepName } from './timeline';
 import type { ClusterStatus as Cluster, Preparation, RecoveryReply, Refusal } from './types';
-import { Facts, Name, Status, prose, useLoad } from './ui';
+import { Facts, Name, Status, prose } from './ui';
 
-interface Props {
-  cluster: Cluster;
-  kind: 'switchover' | 'failover';
-  to?: string; // the chosen server
-  close(): void;
-}
-
-export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Props): JSX.Element {
+export function ChangePrimaryDialog({ cluster, kind, subject: wish, close }: ActionProps): JSX.Element {
   const [to, setTo] = useState(wish);
   const [reason, setReason] = useState('');
-  const [id] = useState(newID); // a repeated request starts nothing new
-  const path = clusterPath(cluster.name, kind);
   const failover = kind === 'failover';
+  const route = `/v1/clusters/{cluster}/${failover ? 'failover' : 'switchover'}` as const;
+  const path = { cluster: cluster.name };
   const [force, setForce] = useState(failover);
   const [overridable, setOverridable] = useState<Refusal[]>([]); // what force overrides
   const [throttle, setThrottle] = useState(false);
-  const [progress, setProgress] = useState<Preparation>();
-  const options = { force, may_catch_up: !force, throttle: throttle && !force, by: 'web UI' };
-  const dry = useLoad(
-    (signal) => post<RecoveryReply>(path, { ...options, to: to || undefined, dry_run: true }, signal),
+  const choice = { kind, to: to || undefined, force, may_catch_up: !force, by };
+  const dry = useDryRun(
+    (signal) => preview('post', route, { path, body: { ...choice, id: '', dry_run: true }, signal }),
     [to, force],
   );
-  const isOpen = useRef(true); // the catch-up ends when the requests end
-  useEffect(() => () => void (isOpen.current = false), []);
+  const reply = replyOf(dry);
+  const decision = reply?.decision;
   useEffect(() => {
-    if (force || !dry.data) return;
-    const refusals = dry.data.decision.refusals ?? [];
-    setOverridable(refusals.every((refusal) => refusal.overridable) ? refusals : []);
-  }, [dry.data]);
+    if (!decision) return;
+    // The request names the server. So the plan on display must be that for a named server too.
+    if (!to && decision.intent) setTo(decision.intent.to);
+    const refusals = decision.refusals ?? [];
+    if (!force) setOverridable(refusals.every((refusal) => refusal.overridable) ? refusals : []);
+  }, [decision]);
   const choose = (server: string): void => {
     setTo(server);
+    setThrottle(false);
     setForce(failover); // the refusals of another server can be different
   };
-  const decision = dry.data?.decision;
-  const chosen = to || decision?.intent?.to || '';
-  const possible = !dry.loading && !dry.error && !!decision?.intent;
-  const overridden = decision?.overridden ?? [];
   const forced = failover ? !!decision?.intent?.waived?.length : force;
+  const preparation = force ? undefined : decision?.preparation;
+  const isThrottled = throttle && !!preparation;
   const words = [
-    'remora',
-    kind,
-    cluster.name,
-    ...(chosen ? ['--to', chosen] : []),
+    ...flag('--to', to),
     ...(force && !failover ? ['--force'] : []),
-    ...(options.throttle ? ['--throttle'] : []),
-    ...(reason ? ['--reason', reason] : []),
+    ...(isThrottled ? ['--throttle'] : []),
+    ...flag('--reason', reason),
   ];
-  const run = async (): Promise<void> => {
-    const confirmed = overridden.map((refusal) => refusal.rule);
-    const request = (): Promise<RecoveryReply> =>
-      post<RecoveryReply>(path, { ...options, id, to: chosen, confirmed, reason });
-    let reply;
-    try {
-      for (reply = await request(); reply.decision.preparation; reply = await request()) {
-        setProgress(reply.decision.preparation);
-        await new Promise((resolve) => setTimeout(resolve, 250));
-        if (!isOpen.current) return;
+  const run = async ({ plan, signal, report }: Run): Promise<string> => {
+    const confirmed = decision?.overridden?.map((refusal) => refusal.rule) ?? [];
+    const body = { ...choice, id: newID(), throttle: isThrottled, confirmed, reason };
+    // The catch-up ends when the requests end. A request that was sent may start the switchover.
+    while (!signal.aborted) {
+      const {
+        recovery,
+        decision: { preparation: waiting, message },
+      } = await post(route, { path, body, plan });
+      if (recovery) {
+        navigate(recoveryLink(recovery));
+        return `Started ${recovery}.`;
       }
-    } finally {
-      setProgress(undefined);
+      if (!waiting) throw new Error(message);
+      report(
+        <>
+          Writes {waiting.is_throttled ? 'are slowed down' : 'continue'} while {prose(waiting.message)}
+        </>,
+        'stop',
+      );
+      await sleep(250);
     }
-    if (!reply.recovery) throw new Error(decision?.message ?? 'Nothing was started');
-    navigate(recoveryLink(reply.recovery));
+    return `No switchover has started. ${cluster.primary} is still the primary.`;
   };
   return (
     <Dialog
-      title={
-        <>
-          {failover ? 'Fail over' : 'Switch over'} <Name>{cluster.name}</Name>
-        </>
-      }
-      close={close}
-      ready={possible}
-      run={run}
-      command={command(...words)}
-      label={
-        <>
-          {force && !failover ? 'Force: promote' : 'Promote'} <Name>{chosen || 'a replica'}</Name> in{' '}
-          <Name>{cluster.name}</Name>
-        </>
-      }>
+      title={`${failover ? 'Fail over' : 'Switch over'} ${cluster.name}`}
+      label={`${force && !failover ? 'Force: promote' : 'Promote'} ${to || 'a replica'} in ${cluster.name}`}
+      command={command('remora', kind, cluster.name, ...words)}
+      isTall
+      preview={dry}
+      run={to && decision?.intent ? run : undefined}
+      close={close}>
       {failover && forced && (
         <div>
           <p class="st warn">A forced failover can lose transactions. If the primary is healthy, use a switchover.</p>
         </div>
       )}
-      <Candidates cluster={cluster} candidates={decision?.candidates ?? []} chosen={chosen} choose={choose} />
-      <div aria-live="polite">
-        {dry.error ? (
-          <Failure error={dry.error} />
-        ) : !decision ? (
-          <p class="muted">Checking…</p>
-        ) : decision.intent ? (
-          <Plan reply={dry.data!} cluster={cluster} kind={kind} chosen={chosen} forced={forced} />
-        ) : (
-          <>
-            <h3 class="st bad">Dry run: this {kind} is not possible</h3>
-            {decision.refusals?.length ? <Refusals list={decision.refusals} /> : <p>{prose(decision.message)}</p>}
-          </>
-        )}
-      </div>
-      {decision?.preparation && !force && (
-        <CatchUp planned={decision.preparation} progress={progress} throttle={throttle} setThrottle={setThrottle} />
+      <Candidates
+        cluster={cluster}
+        situation={useContext(Situation)}
+        candidates={dry.data?.reply.decision.candidates}
+        chosen={to}
+        choose={choose}
+      />
+      {to && reply?.decision.intent && (
+        <div aria-live="polite">
+          <Plan reply={reply} cluster={cluster} kind={kind} chosen={to} forced={forced} />
+        </div>
       )}
+      {decision && !decision.intent && (
+        <div aria-live="polite">
+          <Verdict tone="bad">this {kind} is not possible</Verdict>
+          {decision.refusals?.length ? <Refusals list={decision.refusals} /> : <p>{prose(decision.message)}</p>}
+        </div>
+      )}
+      {preparation && <CatchUp planned={preparation} throttle={throttle} setThrottle={setThrottle} />}
       {overridable.length > 0 && (
         <div class="choices">
           <label>
@@ -133,21 +125,12 @@ export function ChangePrimaryDialog({ cluster, kind, to: wish = '', close }: Pro
 
 interface CatchUpProps {
   planned: Preparation;
-  progress: Preparation | undefined;
   throttle: boolean;
   setThrottle(throttle: boolean): void;
 }
 
-/** A target that lags: the choice to slow down writes, and then its progress. */
-function CatchUp({ planned, progress, throttle, setThrottle }: CatchUpProps): JSX.Element {
-  if (progress) {
-    return (
-      <p role="status">
-        Writes {progress.is_throttled ? 'are slowed down' : 'continue'} while {prose(progress.message)} Cancel ends the
-        wait.
-      </p>
-    );
-  }
+/** A target that lags, and the choice to slow down writes. */
+function CatchUp({ planned, throttle, setThrottle }: CatchUpProps): JSX.Element {
   return (
     <div class="choices">
       <p>{prose(planned.message)} It must catch up first.</p>
@@ -206,16 +189,18 @@ function Plan({
   const limit = (Date.parse(decision.intent?.deadline ?? '') - Date.parse(decision.intent?.at ?? '')) / 1000;
   const checks = decision.checks ?? [];
   const passed = checks.filter((check) => check.ok).length;
-  const last =
-    cluster.last?.intent.kind === kind && cluster.last.writes_held_at && cluster.last.writes_opened_at
-      ? (Date.parse(cluster.last.writes_opened_at) - Date.parse(cluster.last.writes_held_at)) / 1000
-      : 0;
+  const id = cluster.last?.intent.kind === kind ? cluster.last.intent.id : '';
+  const record = useLoad(
+    async (signal) => (id ? get('/v1/recoveries/{id}', { path: { id }, signal }) : undefined),
+    [id],
+  );
+  const last = record.data?.writes?.text;
   const ended = disconnects.reduce((sum, session) => sum + session.count, 0);
   return (
     <>
-      <h3 class={`st ${forced ? 'warn' : 'ok'}`}>
-        Dry run: this {kind} is possible{forced && ', but only by force'}
-      </h3>
+      <Verdict tone={forced ? 'warn' : 'ok'}>
+        this {kind} is possible{forced && ', but only by force'}
+      </Verdict>
       <Facts
         of={[
           [
@@ -224,12 +209,7 @@ function Plan({
               {kind === 'switchover'
                 ? `Writes wait in the proxies${limit > 0 ? `, for ${duration(limit)} at most` : ''}.`
                 : 'Writes fail until the new primary is writable.'}
-              {last > 0 && (
-                <>
-                  {' '}
-                  The last {kind} took {duration(last)}.
-                </>
-              )}
+              {last && ` The last ${kind} stopped writes for ${last}.`}
               {ended > 0 && <> Remora ends {plural(ended, 'idle session')}.</>}
               {direct.length > 0 && <> Remora disconnects users that bypass ProxySQL: {direct.join(', ')}.</>}
               {transactions.length > 0 && <> Open transactions: {transactions.join('; ')}.</>}
@@ -254,7 +234,7 @@ function Plan({
             'If a step fails',
             kind === 'switchover' && (
               <>
-                Before the promotion of <Name>{chosen}</Name>, writes continue on <Name>{cluster.primary}</Name>.
+                Before the promotion of <Name>{chosen}</Name>, writes continue on <Name>{decision.intent?.from}</Name>.
               </>
             ),
           ],

@@ -3,25 +3,26 @@ import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { clusterPath, get, now } from './api';
-import { capital, duration } from './format';
-import type { RecoveryRecord as Recovery, Trend } from './types';
-import { Missing, Section, useLoad } from './ui';
+import { get, now } from './api';
+import { duration } from './format';
+import { useLoad } from './load';
+import type { RecoveryRecord as Recovery } from './types';
+import { Missing, Section } from './ui';
 
 const hour = 3600;
 
 export function TrendSection({ name, recoveries }: { name: string; recoveries: Recovery[] }): JSX.Element {
-  const trend = useLoad((signal) => get<Trend>(clusterPath(name, 'trend'), signal), []);
-  useEffect(() => {
-    const timer = setInterval(() => !document.hidden && trend.reload(), 15_000);
-    return () => clearInterval(timer);
-  }, []);
+  const trend = useLoad((signal) => get('/v1/clusters/{cluster}/trend', { path: { cluster: name }, signal }), [], {
+    every: 15_000,
+  });
   const lags = Object.entries(trend.data?.lags ?? {}).sort();
   const marks = recoveries
     .filter(({ intent }) => intent.kind !== 'suppressed')
-    .map(({ intent }): Mark => [Date.parse(intent.at) / 1000, capital(intent.kind)]);
+    .map(({ intent }) => Date.parse(intent.at) / 1000)
+    .filter((at) => at > now() / 1000 - hour);
+  const note = `Measured by the current leader${marks.length > 0 ? '. ▼ marks a failover, a switchover or an outage.' : ''}`;
   return (
-    <Section id="trend" title="Last hour" head={<span class="muted">Measured by the current leader</span>}>
+    <Section id="trend" title="Last hour" head={<span class="muted">{note}</span>}>
       <Missing from={trend} what="The measurements" />
       {trend.data && (
         <div class="two">
@@ -40,13 +41,12 @@ export function TrendSection({ name, recoveries }: { name: string; recoveries: R
 }
 
 type Line = [label: string, seconds: (number | null)[]];
-type Mark = [at: number, label: string];
 
 interface ChartProps {
   title: string;
   times: number[];
   lines: Line[];
-  marks: Mark[];
+  marks: number[]; // the times of the recoveries
   least: number; // the lowest end of the axis, in seconds
 }
 
@@ -65,6 +65,7 @@ function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
       {
         ...size(),
         tzDate: (at) => uPlot.tzDate(new Date(at * 1000), 'Etc/UTC'),
+        padding: [14, 18, 0, 0],
         cursor: { drag: { x: false, y: false } },
         scales: { x: { range: [end - hour, end] }, y: { range: (_, __, max) => [0, Math.max(least, max * 1.1)] } },
         axes: [
@@ -102,23 +103,19 @@ function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
   );
 }
 
-function drawMarks(u: uPlot, marks: Mark[], color: string): void {
+/** Draws a triangle for each time above the plot, so that it hides no data. */
+function drawMarks(u: uPlot, marks: number[], color: string): void {
   const { ctx, bbox } = u;
+  const size = 4 * devicePixelRatio;
   ctx.save();
   ctx.fillStyle = color;
-  ctx.textAlign = 'right';
-  ctx.textBaseline = 'top';
-  const gap = 4 * devicePixelRatio;
-  const freeUpTo = [Infinity, Infinity, Infinity]; // in each row of labels, which fills from the right
-  for (const [at, label] of [...marks].sort(([a], [b]) => b - a)) {
+  for (const at of marks) {
     const x = u.valToPos(at, 'x', true);
-    if (x < bbox.left) break;
-    ctx.fillRect(x, bbox.top, devicePixelRatio, bbox.height);
-    const left = x - gap - ctx.measureText(label).width;
-    const row = freeUpTo.findIndex((end) => x <= end);
-    if (row < 0 || left < bbox.left) continue; // the line stays without a label
-    ctx.fillText(label, x - gap, bbox.top + row * 14 * devicePixelRatio);
-    freeUpTo[row] = left - gap;
+    ctx.beginPath();
+    ctx.moveTo(x, bbox.top - size / 2);
+    ctx.lineTo(x - size, bbox.top - 2.5 * size);
+    ctx.lineTo(x + size, bbox.top - 2.5 * size);
+    ctx.fill();
   }
   ctx.restore();
 }

@@ -1,8 +1,9 @@
 // Small components that all pages use.
-import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { createContext, type ComponentChildren, type JSX } from 'preact';
+import { useContext, useEffect, useRef, useState } from 'preact/hooks';
 import { ago, duration, isTime, sentence, time } from './format';
 import { now } from './api';
+import type { Loaded } from './load';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'paused' | 'unknown' | 'info';
 
@@ -28,9 +29,20 @@ const linked = (text: string): ComponentChildren =>
     ),
   );
 
+/** Texts of people that the API quotes. Their backticks mark no commands. */
+export const Quotes = createContext<string[]>([]);
+
+function Marked({ text }: { text: string }): JSX.Element {
+  const hide = (all: string, quote: string): string => all.replaceAll(quote, () => quote.replaceAll('`', '\0'));
+  const parts = useContext(Quotes)
+    .reduce(hide, text)
+    .split('`')
+    .map((part) => part.replaceAll('\0', '`'));
+  return <>{parts.map((part, i) => (i % 2 ? <code key={i}>{part}</code> : linked(part)))}</>;
+}
+
 /** Text of the API, in which `commands` stand between backticks. */
-export const marked = (text: string): ComponentChildren =>
-  text.split('`').map((part, i) => (i % 2 ? <code key={i}>{part}</code> : linked(part)));
+export const marked = (text: string): ComponentChildren => <Marked text={text} />;
 
 /** A sentence of the API. */
 export const prose = (text: string): ComponentChildren => marked(sentence(text));
@@ -52,7 +64,7 @@ let ticker = 0;
 function runTicker(): void {
   const needed = ticks.size > 0 && !document.hidden;
   if (needed && !ticker) {
-    ticker = window.setInterval(() => ticks.forEach((tick) => tick()), 10_000);
+    ticker = window.setInterval(() => ticks.forEach((tick) => tick()), 5000);
   } else if (!needed) {
     clearInterval(ticker);
     ticker = 0;
@@ -63,7 +75,7 @@ document.addEventListener('visibilitychange', () => {
   runTicker();
 });
 
-/** Draws a component again every 10 s while the page is visible. */
+/** Draws a component again every 5 s while the page is visible. */
 function useTicks(): void {
   const [, setCount] = useState(0);
   useEffect(() => {
@@ -155,35 +167,11 @@ export const Facts = ({ of }: { of: [string, ComponentChildren][] }): JSX.Elemen
   </dl>
 );
 
-export interface Loaded<T> {
-  data?: T;
-  error?: Error;
-  loading: boolean;
-  reload(): void;
-}
-
-/** Loads data when the page opens and when a key changes. Old data stay until new ones arrive. */
-export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, keys: unknown[]): Loaded<T> {
-  const [state, setState] = useState<{ data?: T; error?: Error; request?: object }>({});
-  const [count, setCount] = useState(0);
-  // Effects run after the page is drawn. Until then, an old answer must not look current.
-  const request = useMemo(() => ({}), [...keys, count]);
-  useEffect(() => {
-    const control = new AbortController();
-    load(control.signal).then(
-      (data) => !control.signal.aborted && setState({ data, request }),
-      (error: Error) => !control.signal.aborted && setState((old) => ({ ...old, error, request })),
-    );
-    return () => control.abort();
-  }, [request]);
-  return { ...state, loading: state.request !== request, reload: () => setCount((n) => n + 1) };
-}
-
 /** What stands in the place of data that are not there. */
 export const Missing = ({ from, what }: { from: Loaded<unknown>; what: string }): JSX.Element | null => {
   if (from.error) {
     return (
-      <p role="alert">
+      <p role="alert" class="not-loaded">
         <Status tone="unknown">{what} could not be loaded.</Status> {prose(from.error.message)}{' '}
         <button type="button" onClick={from.reload}>
           Try again

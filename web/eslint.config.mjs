@@ -1,0 +1,60 @@
+// ESLint checks each file in src/ except the ones below. Never add a file to that list.
+import { defineConfig } from 'eslint/config';
+import typescript from 'typescript-eslint';
+
+const unchecked = [
+  'actions_move.tsx',
+  'actions_pause.tsx',
+  'actions_server.tsx',
+  'answer.tsx',
+  'api.ts',
+  'audit.tsx',
+  'candidates.tsx',
+  'cluster.tsx',
+  'dialog.tsx',
+  'doctor.tsx',
+  'findings.tsx',
+  'fleet.tsx',
+  'fleet_table.tsx',
+  'format.ts',
+  'history.tsx',
+  'live.ts',
+  'login.tsx',
+  'main.tsx',
+  'map.tsx',
+  'map_layout.ts',
+  'nodes.tsx',
+  'notices.tsx',
+  'operations.tsx',
+  'page.tsx',
+  'recovery.tsx',
+  'rescued.tsx',
+  'router.ts',
+  'server.tsx',
+  'session.ts',
+  'steps.tsx',
+  'stores.tsx',
+  'stream.ts',
+  'switchover.tsx',
+  'tiles.tsx',
+  'timeline.tsx',
+  'trend.tsx',
+  'types.ts',
+  'ui.tsx',
+];
+
+export default defineConfig(
+  { ignores: unchecked.map((name) => `src/${name}`) },
+  {
+    files: ['src/**/*.{ts,tsx}'],
+    extends: [typescript.configs.recommendedTypeChecked],
+    languageOptions: { parserOptions: { projectService: true } },
+    rules: {
+      eqeqeq: 'error',
+      'no-restricted-globals': ['error', { name: 'fetch', message: 'Use api.ts, which has the types of the API.' }],
+      '@typescript-eslint/explicit-module-boundary-types': 'error',
+      '@typescript-eslint/no-non-null-assertion': 'error',
+      '@typescript-eslint/switch-exhaustiveness-check': ['error', { considerDefaultExhaustiveForUnions: true }],
+    },
+  },
+);
