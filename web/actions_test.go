@@ -15,8 +15,7 @@ func TestAPauseOfTheFleetEndsForAllClusters(t *testing.T) {
 	p := open(t, m, "/ui/clusters/analytics", desktop)
 	p.click("Resume all clusters")
 	p.sees("remora resume --all")
-	p.click("Resume failover of all clusters")
-	p.until("!document.querySelector('dialog')")
+	p.confirm("Ended the pause of all clusters")
 	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/resume ") {
 		t.Errorf("the page sent %s", done)
 	}
@@ -69,7 +68,7 @@ func TestARejoinDoesNotChooseWhatHappensToTransactions(t *testing.T) {
 			Message: "db1:3306 has 3 transactions that primary db2:3306 does not have: 0-1-105"}}
 		s.clusters["orders"] = c
 		p := open(t, serve(t, s), "/ui/clusters/orders", desktop)
-		p.click("Rejoin db1:3306")
+		p.onServer("db1:3306", "Rejoin")
 		p.sees("Choose what happens to these transactions.")
 		if !eval[bool](p, "document.querySelector('dialog .main').disabled && !document.querySelector('dialog :checked')") {
 			t.Errorf("%s: the dialog has chosen for the user", code)
@@ -121,8 +120,7 @@ func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
 	p.sees("Addition of db4:3306")
 	p.sees("3.0 GB of 12.0 GB, about 4")
 	p.click("Pause…")
-	p.click("Pause the operation")
-	p.until("!document.querySelector('dialog')")
+	p.confirm("Operation orders-op3 is")
 	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/operations/orders-op3/control ") {
 		t.Errorf("the page sent %s", done)
 	}

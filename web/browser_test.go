@@ -31,7 +31,8 @@ var chromium = sync.OnceValues(func() (context.Context, context.CancelFunc) {
 	browser, cancel := chromedp.NewContext(
 		context.Background(),
 		chromedp.WithAllocatorOptions(chromedp.ExecPath("chromium"),
-			chromedp.NoSandbox, chromedp.Flag("force-color-profile", "srgb"), chromedp.StartTimeout(time.Minute)),
+			chromedp.NoSandbox, chromedp.Flag("ignore-certificate-errors", true), // each lab has its own authority
+			chromedp.Flag("force-color-profile", "srgb"), chromedp.StartTimeout(time.Minute)),
 	)
 	if err := chromedp.Do(browser); err != nil {
 		fmt.Fprintln(os.Stderr, "start chromium:", err)
@@ -153,7 +154,7 @@ func (p *tab) until(expression string) {
 		if time.Now().After(end) {
 			p.t.Fatalf("not true after a minute: %s\nthe page shows:\n%s", expression, p.text())
 		}
-		<-time.After(10 * time.Millisecond)
+		<-time.After(25 * time.Millisecond)
 	}
 }
 
@@ -172,6 +173,5 @@ func (p *tab) click(text string) {
 	find := fmt.Sprintf(`[...document.querySelectorAll('dialog[open] *'), ...document.querySelectorAll('*')]
 		.filter(e => e.matches('button, a, label, summary') && !e.disabled && e.checkVisibility())
 		.find(e => e.innerText.replaceAll('\u00a0', ' ').trim().startsWith(%q))`, text)
-	p.until(find)
-	eval[bool](p, "("+find+").click() ?? true")
+	p.until("(e => e && (e.click(), true))(" + find + ")")
 }

@@ -115,6 +115,11 @@ func TestTheTableOfRecoveriesFitsBesideTheFindings(t *testing.T) {
 		if wide := eval[int](p, "document.documentElement.scrollWidth"); wide > int(width) {
 			t.Errorf("the page has %d pixels in a window of %d", wide, width)
 		}
+		const beyond = `(t => t.getBoundingClientRect().right - t.closest('section').getBoundingClientRect().right)(
+			document.querySelector('table.history'))`
+		if pixels := eval[float64](p, beyond); pixels > 0 {
+			t.Errorf("at %d pixels, the table runs %v past its card", width, pixels)
+		}
 		if lost := eval[float64](p, "document.querySelector('td.lost').clientWidth"); lost < 90 {
 			t.Errorf("at %d pixels, the column Lost has only %v", width, lost)
 		}

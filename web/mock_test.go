@@ -77,7 +77,7 @@ func (m *mock) routes() http.Handler {
 		m.answer(w, r, "", func(s *state, _ *http.Request) any { return map[string]any{"stores": s.kv} })
 	})
 	get("/v1/clusters/{cluster}/snapshot", "", func(s *state, _ *http.Request) any {
-		return map[string]any{"files": s.files, "route": map[string]any{"epoch": 119}}
+		return model.Input{Snapshot: topology.Snapshot{Files: s.files, Route: topology.Route{Epoch: 119}}}
 	})
 	get("/v1/clusters/{cluster}/trend", "", func(*state, *http.Request) any {
 		at, low, high := time.Now().Unix(), float32(0.004), float32(2)
@@ -162,7 +162,7 @@ func (m *mock) answer(w http.ResponseWriter, r *http.Request, event string, part
 				return
 			case <-changed:
 				quiet = false
-			case <-time.After(10 * time.Second):
+			case <-time.After(api.KeepAlive):
 				fmt.Fprint(w, ":\n\n")
 			}
 		}
@@ -187,6 +187,8 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 		}
 		m.loggedIn = r.Method == http.MethodPost
 		w.WriteHeader(http.StatusNoContent)
+	case m.state.failure != "" && body["dry_run"] != true:
+		write(w, http.StatusConflict, api.ErrorReply{Error: m.state.failure})
 	case strings.HasSuffix(path, "/switchover"), strings.HasSuffix(path, "/failover"):
 		if force, _ := body["force"].(bool); !force && len(m.state.refusals) > 0 {
 			write(w, http.StatusOK, map[string]any{"decision": model.Decision{Refusals: m.state.refusals}})
@@ -197,12 +199,9 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		write(w, http.StatusOK, dryRun(body))
-	case strings.HasSuffix(path, "/operations/rejoin"), strings.HasSuffix(path, "/operations/move"):
-		write(
-			w,
-			http.StatusOK,
-			map[string]any{"plan": []model.Step{{Kind: model.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}},
-		)
+	case strings.Contains(path, "/operations/"):
+		write(w, http.StatusOK, model.Operation{State: model.OperationSucceeded,
+			Plan: []model.Step{{Kind: model.Repoint, Reason: "db1:3306 follows primary db2:3306 again"}}})
 	case strings.HasSuffix(path, "/manage"):
 		write(
 			w,

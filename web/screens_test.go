@@ -50,6 +50,7 @@ var views = []struct {
 		func(p *tab) { p.click("Pause failover"); p.sees("What changes") },
 	},
 	{"move", "/ui/clusters/orders", partly, "db3:3306", func(p *tab) { p.click("db3:3306"); p.click("Move"); p.sees("Dry") }},
+	{"drain", "/ui/clusters/orders", partly, "db3:3306", func(p *tab) { p.onServer("db3:3306", "Drain"); p.sees("Dry") }},
 	{"recovery", "/ui/recoveries/orders-16", partly, "Promote db2:3306", nil},
 	{"recovery-running", "/ui/recoveries/orders-17", acting, "Promote db3:3306", nil},
 	{"history", "/ui/history", partly, "Failover to db2:3306", nil},
@@ -107,6 +108,20 @@ func (p *tab) save(file string, whole bool) {
 	lab.Must(p.t, os.WriteFile(file, image, 0o600))
 }
 
+// shoot writes images of the page at two widths, if REMORA_SCREENS names a directory.
+func (p *tab) shoot(name string) {
+	p.t.Helper()
+	dir := os.Getenv("REMORA_SCREENS")
+	if dir == "" {
+		return
+	}
+	for _, l := range []look{phone, laptop} {
+		p.do(chromedp.EmulateViewport(l.width, l.height))
+		p.until("document.querySelector('.live').innerText === 'Live'")
+		p.save(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, l.width)), !eval[bool](p, "!!document.querySelector('dialog')"))
+	}
+}
+
 // TestScreenshotsOfIncidents writes images of a real fleet, with the real messages, into the
 // directory REMORA_SCREENS.
 func TestScreenshotsOfIncidents(t *testing.T) {
@@ -156,22 +171,38 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 		p.sees("No leader")
 		p.save(filepath.Join(dir, "no-leader.png"), true)
 	})
-	t.Run("README", func(t *testing.T) { // docs/images/web-ui.png
-		f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true,
+	t.Run("ten recoveries", func(t *testing.T) {
+		s := startSite(t, fleet.Options{HAProxy: true, Policy: "anti_flap: 0s",
 			Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4}}})
-		lab.Must(t, err)
-		load, err := f.Load(ctx, lab.LoadOptions{Pace: 20 * time.Millisecond})
-		lab.Must(t, err)
-		first := f.DB.Primary()
-		_, err = f.ApplyFault(ctx, load, "kill", (*lab.Server).Kill, nil)
-		lab.Must(t, err)
-		lab.Must(t, first.Start(ctx))
-		p := visit(t, "http://"+f.APIs[0]+cluster, look{1280, 800, false})
-		p.click("Allow failover now")
-		p.until("document.querySelector('dialog[open] .main:enabled')")
-		eval[bool](p, "document.querySelector('dialog[open] .main').click() ?? true")
-		p.sees("would be promoted", "2 replicas acknowledge", "An automatic failover is possible")
-		p.save(filepath.Join(dir, "web-ui.png"), false)
+		for n := range 10 {
+			primary, replica, _ := s.servers(t)
+			if n != 3 && n != 7 {
+				s.switchOver(t, replica)
+				continue
+			}
+			lab.Must(t, primary.Kill())
+			lab.Must(t, lab.Eventually(ctx, "a failover", 100*time.Millisecond, func() (bool, string) {
+				now, err := s.Primary(ctx)
+				return err == nil && now != primary, fmt.Sprint(err)
+			}))
+			_, err := s.ReturnServer(ctx, primary)
+			lab.Must(t, err)
+		}
+		p := s.logIn(t, 0, "operate", cluster, laptop)
+		p.sees("would be promoted", "2 replicas acknowledge", "An automatic failover is possible", "Switchover to", "Replica lag")
+		p.save(filepath.Join(dir, "web-ui.png"), false) // for docs/images
+		p.shoot("cluster")
+		p.click("Switch over")
+		p.sees("checks passed")
+		p.shoot("switchover")
+		p.click("Cancel")
+		for _, page := range [][2]string{{"Failover to", "Writes stopped for"}, {"History", "Failovers and switchovers"},
+			{"Audit log", "Started a switchover"}, {"Stores", "haproxy1.cfg"}, {"Doctor", "different check"},
+			{"Clusters", "Completed the"}} {
+			p.click(page[0])
+			p.sees(page[1])
+			p.shoot(page[0])
+		}
 	})
 	t.Run("observe mode", func(t *testing.T) {
 		_, primary, node := start(t, true)

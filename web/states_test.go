@@ -25,6 +25,7 @@ type state struct {
 	kv         []topology.Stored
 	files      []topology.File
 	refusals   []model.Refusal // of a switchover without force
+	failure    string          // refuses each request, but no dry run
 	lags       bool            // the target of a switchover never catches up
 }
 

@@ -69,12 +69,15 @@ func TestASwitchoverWaitsForALaggingTarget(t *testing.T) {
 	p.sees("remora switchover orders --to db3:3306 --throttle")
 	p.click("Promote db3:3306 in orders")
 	p.sees("Writes are slowed down while db3:3306 has 400 transactions left")
+	p.until("!document.querySelector('dialog input:enabled')")
+	p.click("Stop waiting")
+	p.within("dialog .outcome", "No switchover has started.")
 }
 
 func TestDraggingMovesAReplicaAndNeverChangesThePrimary(t *testing.T) {
 	m := serve(t, partly())
 	p := open(t, m, "/ui/clusters/orders", desktop)
-	p.sees("Where writes go")
+	p.sees("drag a replica")
 	for _, target := range []string{"db2:3306", "db1:3306"} { // the primary, and a replica
 		eval[bool](p, `(() => {
 			const data = new DataTransfer();
@@ -96,8 +99,7 @@ func TestDraggingMovesAReplicaAndNeverChangesThePrimary(t *testing.T) {
 	p.sees("Seen by")
 	p.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter)) // Move…
 	p.sees("Dry run: this is possible")
-	p.click("Move db3:3306 below db1:3306")
-	p.until("!document.querySelector('dialog')")
+	p.confirm("db3:3306 replicates from db1:3306")
 	if done := m.requests(); !strings.HasPrefix(done, "POST /v1/clusters/orders/operations/move") ||
 		!strings.Contains(done, `"source":"db1:3306"`) {
 		t.Errorf("the page sent %s", done)
@@ -110,7 +112,7 @@ func TestTheKeyboardOpensAndClosesTheSwitchover(t *testing.T) {
 	p.sees("Where writes go")
 	eval[bool](p, `document.querySelector('[data-server="db3:3306"] .server').focus() ?? true`)
 	p.do(chromedp.KeyEvent(kb.Enter))
-	p.sees("Seen by")
+	p.sees("Seen by", "Promote…")
 	p.do(chromedp.KeyEvent(kb.Tab), chromedp.KeyEvent(kb.Enter)) // Promote…
 	p.sees("Promote db3:3306 in orders")
 	p.do(chromedp.KeyEvent(kb.Escape))
@@ -122,8 +124,7 @@ func TestPauseAllShowsWhatChanges(t *testing.T) {
 	p := open(t, m, "/ui/", desktop)
 	p.click("Pause all")
 	p.sees("Automatic failovers, rejoins and repairs of all clusters", "remora pause --all --for 1h --reason maintenance")
-	p.click("Pause all clusters for 1h")
-	p.until("!document.querySelector('dialog')")
+	p.confirm("Paused all clusters")
 	if done := m.requests(); !strings.HasPrefix(done, `POST /v1/pause {"by":"web UI","for":"1h"`) {
 		t.Errorf("the page sent %s", done)
 	}

@@ -58,7 +58,7 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 			status, err := c.Status(t.Context())
 			wantAnswer(t, n.status, status, err)
 			list, err := c.Recoveries(t.Context())
-			wantAnswer(t, n.recoveries, list, err)
+			wantAnswer(t, []model.Recovery{}, list, err)
 			tree, err := c.Topology(t.Context(), "main")
 			if err != nil || tree.Node != "n2" {
 				t.Errorf("the topology of node %q: %v", tree.Node, err)

@@ -165,7 +165,7 @@ var rules = []rule{
 		pkg: "web",
 		tests: "api api/diagnostics failover/model failover/model/advice failover/explain/diagnosis failover/model/gtid failover/model/phrase " +
 			"failover/model/policy failover/model/topology test/fleet test/lab github.com/chromedp/cdproto " +
-			"github.com/chromedp/chromedp",
+			"httpapi/access test/endpoints test/scale github.com/chromedp/chromedp",
 	},
 
 	// The sidecar and the CLI.

@@ -60,9 +60,8 @@ export function LoginPage(): JSX.Element {
         <div id="token-help" class="help">
           <p>
             An administrator creates a token on a node. The role <b>read</b> shows everything, <b>operate</b> also
-            permits changes. The first token must have the role <b>admin</b>:
+            permits changes:
           </p>
-          <Command>remora token create admin --role admin</Command>
           <Command>remora token create NAME --role operate</Command>
         </div>
       </div>

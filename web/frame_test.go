@@ -1,0 +1,106 @@
+package web_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
+)
+
+// Each advice whose command sends a request to the API has a button or a link, on each finding.
+func TestEachAdviceOffersItsAction(t *testing.T) {
+	isOnlyInCLI := map[advice.Kind]bool{advice.OpenProxy: true} // it works without the API
+	m := serve(t, partly())
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	for _, info := range advice.Kinds() {
+		if !strings.HasPrefix(info.Command, "remora ") || isOnlyInCLI[info.Kind] {
+			continue
+		}
+		m.set(func(s *state) {
+			c, action := s.clusters["orders"], info.Kind.On("db3:3306")
+			action.Nodes = []string{"node3"}
+			c.Findings = []model.Finding{{Code: model.Code(info.Kind), Actions: advice.Describe("orders", "", action)}}
+			s.clusters["orders"] = c
+		})
+		p.until(fmt.Sprintf(`document.querySelector('.findings .code')?.innerText === %q &&
+			document.querySelector('.findings .do > :is(button, a)')`, "Code "+info.Kind))
+	}
+}
+
+func TestAdviceToForceAFailoverHasToLast(t *testing.T) {
+	m := serve(t, partly())
+	p := open(t, m, "/ui/", desktop)
+	p.sees("Restart ProxySQL")
+	eval[bool](p, `(() => {
+		new MutationObserver(() => {
+			const banner = document.querySelector('.answer').innerText;
+			if (banner.includes('db2:3306 is dead')) window.first ??= banner;
+		}).observe(document.body, {subtree: true, childList: true, characterData: true});
+		return true;
+	})()`)
+	m.set(func(s *state) {
+		*s = *outage()
+		s.fleet.Availability.Since = ago(0)
+	})
+	p.sees("Fail over to db1:3306…")
+	if first := eval[string](p, "first"); strings.Contains(first, "Fail over to") {
+		t.Errorf("the advice has appeared at once:\n%s", first)
+	}
+}
+
+func TestBackAndReloadKeepThePlace(t *testing.T) {
+	p := open(t, serve(t, large(200)), "/ui/", desktop)
+	p.until("scrollTo(0, 4000), scrollY === 4000")
+	p.click("shop-0110")
+	p.sees("Where writes go")
+	p.until("scrollY === 0")
+	eval[bool](p, "history.back() ?? true")
+	p.until("scrollY === 4000")
+	p.do(chromedp.Reload())
+	p.until("scrollY === 4000")
+	p.sees("shop-0110")
+}
+
+func TestADoubleClickRunsAnActionOnce(t *testing.T) {
+	m := serve(t, allHealthy())
+	p := open(t, m, "/ui/clusters/catalog", laptop)
+	p.click("Pause failover")
+	p.until("document.querySelector('dialog .main:enabled')")
+	at := eval[[]float64](p, "(r => [r.left + 3, r.top + 10])(document.querySelector('dialog .main').getBoundingClientRect())")
+	p.do(chromedp.MouseClickXY(at[0], at[1]), chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2)))
+	p.within("dialog .outcome", "Paused catalog.")
+	if done := m.requests(); strings.Count(done, "POST") != 1 {
+		t.Errorf("the page sent %s", done)
+	}
+}
+
+func TestARefusalAfterTheClickReplacesTheGoodNews(t *testing.T) {
+	s := partly()
+	s.failure = "a hook has stopped the switchover"
+	p := open(t, serve(t, s), "/ui/clusters/orders", laptop)
+	p.click("Switch over")
+	p.click("Promote db3:3306 in orders")
+	p.within("dialog .outcome", "Refused. Nothing was changed.", "A hook has stopped")
+	p.sees("checks passed")
+	if text := p.text(); strings.Contains(text, "is possible") {
+		t.Errorf("the dialog shows both:\n%s", text)
+	}
+}
+
+func TestWordsOfTheFleetAndOfOperations(t *testing.T) {
+	s := allHealthy()
+	s.fleet.Clusters[1].State, s.fleet.Clusters[1].Summary = model.StateNotReady, "NotReady"
+	c := s.clusters["catalog"]
+	c.Operations = model.Operations{{ID: "catalog-op1", Cluster: "catalog", State: model.OperationScheduled,
+		Order: model.Order{Kind: model.ScheduledSwitchover}}}
+	s.clusters["catalog"] = c
+	p := open(t, serve(t, s), "/ui/", desktop)
+	p.sees("A failover would not work")
+	p.click("catalog")
+	p.click("Cancel…")
+	p.within("dialog", "Scheduled switchover", "It will not start.")
+}
