@@ -182,7 +182,7 @@ func longStagesOn(server lab.Version, seed uint64) []stage {
 	labsAtOnce := suite.Size("-parallel 2", "-parallel 1")
 	// Most integrations do not depend on the flavor, and most scenario files choose their servers.
 	runsAll := server == "mariadb" || suite.IsNightly()
-	packages := []string{"./mysql/...", "./test/applications", "./test/demo"}
+	packages := []string{"./mysql/...", "./test/applications", "./test/demo", "./web"}
 	if runsAll {
 		packages = slices.Concat(adapters, integrations)
 	}
