@@ -108,7 +108,7 @@ func TestADialogStaysOpenIfItFollowsAnotherOneAtOnce(t *testing.T) {
 }
 
 func TestAnOperationShowsItsProgressAndCanBePaused(t *testing.T) {
-	s := allHealthy()
+	s := partly()
 	orders := s.clusters["orders"]
 	orders.Operations = model.Operations{{ID: "orders-op3", Cluster: "orders",
 		State: model.OperationRunning, Order: model.Order{Kind: model.AddServer, Server: "db4:3306"},

@@ -21,11 +21,16 @@ func TestADayOnCall(t *testing.T) {
 	s := startSite(t, fleet.Options{HAProxy: true, Policy: "anti_flap: 0s"})
 	load, err := s.Load(t.Context(), lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
 	lab.Must(t, err)
-	t.Run("daily commands", s.dailyCommands)
-	t.Run("a plan that changes", s.changedPlan)
+	run := func(name string, part func(*testing.T)) {
+		if !t.Run(name, part) {
+			t.FailNow()
+		}
+	}
+	run("daily commands", s.dailyCommands)
+	run("a plan that changes", s.changedPlan)
 	load.Stop()
-	t.Run("one banner", s.oneBanner)
-	t.Run("a frozen sidecar", s.frozenSidecar)
+	run("one banner", s.oneBanner)
+	run("a frozen sidecar", s.frozenSidecar)
 }
 
 func (s *site) dailyCommands(t *testing.T) {

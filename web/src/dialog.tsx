@@ -128,7 +128,7 @@ export function Dialog(props: Props): JSX.Element {
               {phase.is === 'running' ? 'The change may have started.' : 'This plan may be old.'}
             </p>
           )}
-          <Outcome phase={phase} />
+          <Outcome key={phase.is} phase={phase} />
           {change.hasChanged && (
             <p>
               <Status tone="warn">The plan has changed.</Status> This dialog shows the new one.

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import { render } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import './style/base.css';
 import './style/frame.css';
@@ -13,6 +12,7 @@ import { DoctorPage } from './doctor';
 import { FleetPage } from './fleet';
 import { HistoryPage } from './history';
 import { LoginPage } from './login';
+import { mount } from './mount';
 import { keepPlaces } from './place';
 import { RecoveryPage } from './recovery';
 import { followLinks, useLocation } from './router';
@@ -58,4 +58,4 @@ function decode(text: string): string {
 
 followLinks();
 keepPlaces();
-render(<App />, document.getElementById('app')!);
+mount(document.getElementById('app')!, App);

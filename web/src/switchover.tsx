@@ -72,7 +72,7 @@ export function ChangePrimaryDialog({ cluster, kind, subject: wish, close }: Act
       );
       await sleep(250);
     }
-    return `No switchover has started. ${cluster.primary} is still the primary.`;
+    return `No switchover has started. ${cluster.primary} is still the primary. A slowdown of writes ends within 5 s.`;
   };
   return (
     <Dialog
