@@ -65,7 +65,7 @@ func (s *site) dailyCommands(t *testing.T) {
 	p.click("Audit log")
 	for _, title := range []string{"Stopped replication on ", "Started replication on ", "Moved ", "The drain of "} {
 		p.fill("input[type=search]", title+replica.Addr)
-		p.within(".audit .event a", title+replica.Addr)
+		p.within("table.audit", title+replica.Addr)
 	}
 	p.click("Stores")
 	p.sees("Has the current route", "haproxy1.cfg", "haproxy3.cfg", "Current route: epoch")
