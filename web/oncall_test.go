@@ -103,7 +103,7 @@ func (s *site) changedPlan(t *testing.T) {
 		t.Fatalf("a plan that nobody has seen has promoted %s", now.Name)
 	}
 
-	p.until("document.querySelector('dialog .main')?.click(), location.pathname.includes('recoveries')")
+	p.promote()
 	p.sees(chosen.Addr + " is the new primary")
 }
 

@@ -33,7 +33,7 @@ func TestAgentsBehindAReverseProxy(t *testing.T) {
 	p.within(".proxies", "app1")
 	_, replica, _ := s.servers(t)
 	p.onServer(replica.Addr, "Promote")
-	p.until("document.querySelector('dialog .main')?.click(), location.pathname.includes('recoveries')")
+	p.promote()
 	p.sees(replica.Addr+" is the new primary", "web UI (user ana)")
 
 	p = visit(t, s.reverseProxy(t, node, "ben")+clusterPage, laptop)

@@ -112,6 +112,12 @@ func (p *tab) confirm(result string) {
 	p.until("!document.querySelector('dialog')")
 }
 
+// promote clicks the main button of the dialog until the page of the recovery opens.
+func (p *tab) promote() {
+	p.t.Helper()
+	p.until("document.querySelector('dialog .main')?.click(), location.pathname.includes('recoveries')")
+}
+
 // onServer opens a dialog from the details of a server.
 func (p *tab) onServer(addr, button string) {
 	p.t.Helper()

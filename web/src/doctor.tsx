@@ -3,11 +3,11 @@ import type { JSX } from 'preact';
 import type { DoctorFinding as Finding } from './types';
 import { ActionButton } from './acting';
 import { get, now } from './api';
-import { plural } from './format';
+import { plural, time } from './format';
 import { useLoad } from './load';
 import { FleetPage } from './page';
 import { clusterLink } from './router';
-import { Command, Missing, Name, Section, Status, Title, type Tone, prose, Reference, Since } from './ui';
+import { Command, Missing, Name, Section, Status, Title, type Tone, prose, Reference } from './ui';
 
 const severities: [Finding['severity'], Tone, string][] = [
   ['error', 'bad', 'Error'],
@@ -81,7 +81,7 @@ export function DoctorPage(): JSX.Element {
             </p>
             <p class="muted">
               <Name>{data.node}</Name> made {plural(data.checks, 'different check')} on {plural(data.servers, 'server')}{' '}
-              and {plural(data.sidecars, 'sidecar')} at <Since at={data.received} />. The same problem in several places
+              and {plural(data.sidecars, 'sidecar')} at {time(data.received)}&nbsp;UTC. The same problem in several places
               counts once.
             </p>
           </>

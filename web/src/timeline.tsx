@@ -142,7 +142,7 @@ export function Timeline({
           <span class="at">Start (ms)</span>
           <span class="what">Step</span>
           <span class="scale">
-            {running ? 'Writes are stopped' : resume > 0 && `Writes stopped for ${Math.round(resume - stop)} ms`}
+            {running ? 'Writes are stopped' : recovery.writes && `Writes stopped for ${recovery.writes.text}`}
           </span>
           <span class="took">Duration (ms)</span>
         </li>
