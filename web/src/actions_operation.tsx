@@ -153,6 +153,12 @@ const siteChanges = {
   site_rebuild: ['rebuild', 'Replace all data of this site', 'Replaced the data of this site.'],
 } as const;
 
+const siteEffects = {
+  site_takeover: 'This site stops following the other one, and accepts writes.',
+  site_rejoin: 'Remora reverts the transactions that the upstream lacks, on all servers of this site.',
+  site_rebuild: 'Remora replaces the data of all servers of this site with a copy of the upstream.',
+};
+
 export function SiteDialog({ kind, cluster: { name }, option, close }: ActionProps): JSX.Element {
   const change = kind as keyof typeof siteChanges;
   const [word, label, done] = siteChanges[change];
@@ -166,7 +172,8 @@ export function SiteDialog({ kind, cluster: { name }, option, close }: ActionPro
       title={`Site ${word} of ${name}`}
       label={isForced ? `${label}, and accept a loss` : label}
       done={done}
-      close={close}
-    />
+      close={close}>
+      <p>{siteEffects[change]}</p>
+    </OperationDialog>
   );
 }

@@ -61,7 +61,7 @@ function lookOf(tone: Tone, answer: Answer, data: Overview): string {
   const waits = answer.possible === 'no' && !!forOperator(answer.actions); // nobody can write until a person acts
   if (tone === 'bad') return waits ? 'is-bad is-all' : 'is-bad';
   if (tone !== 'ok') return 'is-unknown';
-  if (answer.warnings?.length || answer.losses?.length) return 'is-warn';
+  if (answer.warnings?.length || answer.losses?.length || hasUrgentFinding(data)) return 'is-warn';
   const isHeld = clustersOf(data).some(({ paused, observed }) => paused || observed);
   return isHeld || answer.work ? 'is-planned' : 'is-ok';
 }
@@ -83,19 +83,19 @@ function Lines({ answer, data, isCalm }: { answer: Answer; data: Overview; isCal
       <Warnings list={answer.warnings} isVerbatim />
       {hasDetails && <Details answer={answer} />}
       {!hasDetails && isOff && <p class="warning">If the primary fails now, Remora will not fail over.</p>}
-      {!hasDetails && !isOff && isCalm && <p class="muted">{calmWords(data)}</p>}
+      {!hasDetails && hasUrgentFinding(data) && <p class="warning">There are findings that need attention.</p>}
+      {!hasDetails && !isOff && isCalm && <p class="muted">Nothing to do now.</p>}
     </>
   );
 }
 
 /** A finding does not always cause a warning. */
-function calmWords(data: Overview): string {
-  const isUrgent = (priority: number): boolean => priority > 0 && priority < 5;
-  const hasWork =
+function hasUrgentFinding(data: Overview): boolean {
+  const priorities =
     'name' in data
-      ? data.findings?.some(({ priority, is_planned }) => isUrgent(priority) && !is_planned)
-      : data.clusters?.some(({ findings }) => isUrgent(findings.priority));
-  return hasWork ? 'There are findings that need attention.' : 'Nothing to do now.';
+      ? data.findings?.map(({ priority, is_planned }) => (is_planned ? 0 : priority))
+      : data.clusters?.map(({ findings }) => findings.priority);
+  return !!priorities?.some((priority) => priority > 0 && priority < 5);
 }
 
 function Loss({ loss: { recovery, message, certainty } }: { loss: LossNotice }): JSX.Element {

@@ -81,8 +81,8 @@ export function DoctorPage(): JSX.Element {
             </p>
             <p class="muted">
               <Name>{data.node}</Name> made {plural(data.checks, 'different check')} on {plural(data.servers, 'server')}{' '}
-              and {plural(data.sidecars, 'sidecar')} at {time(data.received)}&nbsp;UTC. The same problem in several places
-              counts once.
+              and {plural(data.sidecars, 'sidecar')} at {time(data.received)}&nbsp;UTC. The same problem in several
+              places counts once.
             </p>
           </>
         )}
