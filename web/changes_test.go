@@ -42,7 +42,7 @@ func randomCluster(r *rand.Rand) api.ClusterStatus {
 	return c
 }
 
-// After any sequence of changes, the banner shows each of its parts, and nothing of an earlier state.
+// After any sequence of changes, the banner shows each of its parts, and no earlier ones.
 func TestNoPartOfTheBannerHidesAnother(t *testing.T) {
 	r := rand.New(rand.NewPCG(suite.Seed(), 0))
 	m := serve(t, partly())

@@ -101,13 +101,12 @@ func (p *tab) within(element string, texts ...string) {
 }
 
 // confirm clicks the main button of the dialog, waits for the result, and closes the dialog. Like a
-// person, it clicks again if the plan has changed.
+// person, it clicks again after a refusal, which has changed nothing.
 func (p *tab) confirm(result string) {
 	p.t.Helper()
 	const outcome = "document.querySelector('dialog .outcome')?.innerText"
 	p.until(fmt.Sprintf(`%[1]s.includes(%[2]q) ||
-		(!/Refused|Failed/.test(%[1]s) || /plan has changed/.test(%[1]s)) && document.querySelector('dialog .main')?.click()`,
-		outcome, result))
+		!%[1]s.includes('Failed.') && document.querySelector('dialog .main')?.click()`, outcome, result))
 	p.click("Close")
 	p.until("!document.querySelector('dialog')")
 }

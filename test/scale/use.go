@@ -8,7 +8,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Use starts a fleet with proxies, calls do with the URLs of its APIs and its servers, and stops it.
+// Use starts a fleet with proxies, calls do with its URLs and its servers, and stops it.
 func Use(ctx context.Context, l *lab.Lab, opts Options, do func(urls []string, db *endpoints.Fleet)) (err error) {
 	in, err := start(ctx, l, opts.withDefaults(100, 0), true)
 	if err != nil {
