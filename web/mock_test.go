@@ -91,6 +91,11 @@ func (m *mock) routes() http.Handler {
 				return x
 			}
 		}
+		for _, c := range s.clusters {
+			if c.Recovery != nil && c.Recovery.Intent.Is(r.PathValue("id")) {
+				return api.RecoveryRecord{Recovery: *c.Recovery}
+			}
+		}
 		return nil
 	})
 	get("/v1/events", "none", func(s *state, _ *http.Request) any {
