@@ -2,6 +2,9 @@ module github.com/remora-ha/remora
 
 go 1.26.0
 
+// A dependency of ESLint contains Go files.
+ignore ./web/node_modules
+
 require (
 	github.com/DataDog/go-sqllexer v0.2.7
 	github.com/anishathalye/porcupine v1.3.1
