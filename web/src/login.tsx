@@ -16,7 +16,7 @@ export function LoginPage(): JSX.Element {
     setBusy(true);
     setError('');
     try {
-      await post('/v1/session', { token: token.trim() });
+      await post('/v1/session', { body: { token: token.trim() } });
       forgetSession();
       const to = query.get('to') ?? '';
       navigate(to.startsWith('/ui/') ? to : '/ui/', true);
