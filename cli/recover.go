@@ -18,7 +18,8 @@ import (
 
 const (
 	retryEvery = 250 * time.Millisecond // pause after all sidecars were tried
-	// The pause between two requests for the steps of a recovery grows from followFirst to followEvery.
+	// The pause between two requests for the steps of a recovery grows from followFirst to
+	// followEvery.
 	followFirst, followEvery = 5 * time.Millisecond, 100 * time.Millisecond
 )
 

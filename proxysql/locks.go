@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// ProxySQL marks a session at its first GET_LOCK, and RELEASE_LOCK does not remove the mark. So only
-// the end of a session shows that its lock has ended.
+// ProxySQL marks a session at its first GET_LOCK, and RELEASE_LOCK does not remove the mark. So
+// only the end of a session shows that its lock has ended.
 
 const (
 	// ShortLock is the longest time after which the session of a short advisory lock has ended.

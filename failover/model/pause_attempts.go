@@ -5,8 +5,8 @@ import "time"
 // A switchover tries short pauses first, if applications are idle within their transactions. Such a
 // transaction may wait for a second connection, and cannot end while a pause holds that.
 const (
-	// PauseHandover is how long a proxy whose transactions have ended waits for the stored pause, unless
-	// the leader ends the attempt.
+	// PauseHandover is how long a proxy whose transactions have ended waits for the stored pause,
+	// unless the leader ends the attempt.
 	PauseHandover = time.Second
 	// longestAttempts limits the time of all attempts.
 	longestAttempts = 5 * time.Second

@@ -114,7 +114,8 @@ type Preflight struct {
 type ReplicationRules struct {
 	// Hosts is a checksum of the hosts that it allows; 0: unknown.
 	Hosts uint32 `json:"hosts,omitempty"`
-	// NeedsTLS is true if it or the server requires TLS, and Remora's configuration does not turn that on.
+	// NeedsTLS is true if it or the server requires TLS, and Remora's configuration does not turn that
+	// on.
 	NeedsTLS bool `json:"needs_tls,omitempty"`
 	// NeedsCertificate is true if it requires a certificate, and that configuration names none.
 	NeedsCertificate bool `json:"needs_certificate,omitempty"`

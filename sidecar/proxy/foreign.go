@@ -57,8 +57,8 @@ func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route)
 	return k.untilLook(), true
 }
 
-// foreignServers returns the servers outside of the cluster for which a proxy uses its hostgroups, or
-// has used them earlier. The writer decides, because an old copy of the configuration can have
+// foreignServers returns the servers outside of the cluster for which a proxy uses its hostgroups,
+// or has used them earlier. The writer decides, because an old copy of the configuration can have
 // readers that are gone.
 func foreignServers(p topology.Proxy, earlier []topology.Addr, isMember func(topology.Addr) bool) []topology.Addr {
 	used := []topology.Addr{p.Writer}

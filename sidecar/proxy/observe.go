@@ -43,8 +43,8 @@ func (p *Local) ObservedClusters() (names []string) {
 	specs := p.Specs()
 	for name := range specs.Clusters {
 		saved := p.Acknowledged.savedRoute(name)
-		if saved.Mode == topology.Observed || p.States.IsForeign(name) ||
-			(saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name))) {
+		isUnmanaged := saved.Epoch == 0 && (specs.Observes(state, name) || slices.Contains(registered, name))
+		if saved.Mode == topology.Observed || isUnmanaged || p.States.IsForeign(name) {
 			names = append(names, name)
 		}
 	}

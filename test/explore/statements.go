@@ -36,13 +36,14 @@ var truths = []struct{ actions, causes, effects string }{
 	{"stop-receiver stop-applier", "stopped_by_person", ""},
 	{"change-password restrict-account", "", "login_refused"},
 	{"exhaust-connections", "", "connection_limit"},
-	{"take-xa-name", "", ""},
+	{"exhaust-files", "", "timeout connection_refused connection_limit proxy_timeout proxy_stopped storage"},
+	{"take-xa-name attach-server", "", ""},
 	{"replace-certificate", "tls", ""},
 	{"restore-backup interrupt-clone rolling-restart replace-server", "",
 		"connection_refused other_server login_refused stopped_by_person"},
 	{"sql session run replicate", "", "lock schema_change connection_limit login_refused tls storage overload " +
 		"stopped_by_person other_server connection_refused"},
-	{"delay unstore-account reset-logs remove-source", "", "stopped_by_person"},
+	{"delay unstore-account reset-logs remove-source skip-transaction", "", "stopped_by_person"},
 	{"shift-clock flush purge-logs revoke write-directly consume-with-acks privileged-tool sync-proxies failover pause " +
 		"release close-proxy drain change-policy downtime", "", ""},
 	{"dump online-schema-change table-checksum slow-alter hot-rows", "", "lock schema_change"},

@@ -47,7 +47,8 @@ func TestASwitchoverLetsARequestWithTwoConnectionsFinish(t *testing.T) {
 	t.Log(out.stdout)
 }
 
-// editWithTwoConnections uses its second connection as soon as the proxy holds writes, or after a time.
+// editWithTwoConnections uses its second connection as soon as the proxy holds writes, or after a
+// time.
 func editWithTwoConnections(ctx context.Context, db *sql.DB, proxy *lab.Proxy, id int,
 	rest time.Duration) (wasHeld bool, err error) {
 	tx, err := db.BeginTx(ctx, nil)
@@ -56,7 +57,7 @@ func editWithTwoConnections(ctx context.Context, db *sql.DB, proxy *lab.Proxy, i
 	}
 	_, lockErr := tx.ExecContext(ctx, fmt.Sprintf("SELECT GET_LOCK('page%d', 0)", id))
 	_, err = tx.ExecContext(ctx, fmt.Sprintf("INSERT INTO edits VALUES (%d)", id))
-	for began := time.Now(); err == nil && !wasHeld && time.Since(began) < rest; time.Sleep(10 * time.Millisecond) {
+	for began, poll := time.Now(), time.Tick(10*time.Millisecond); err == nil && !wasHeld && time.Since(began) < rest; <-poll {
 		err = proxy.Admin().QueryRowContext(ctx, fmt.Sprintf("SELECT COUNT(*) FROM runtime_mysql_servers WHERE "+
 			"hostgroup_id = %d AND status = 'OFFLINE_SOFT'", fleet.WriterHostgroup)).Scan(&wasHeld)
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Each fault strikes at each phase of the three attempts: in a hold, between two holds, and when the
-// pause replaces the last one. The world fails a run that loses a commit or leaves writes held.
+// Each fault strikes at each phase of the three attempts: in a hold, between two holds, and when
+// the pause replaces the last one. The world fails a run that loses a commit or leaves writes held.
 func TestTheAttemptsOfASwitchoverCanBeInterrupted(t *testing.T) {
 	const at, attemptsTake = 4 * time.Second, 1000 * time.Millisecond
 	bin := newSimulator(t)

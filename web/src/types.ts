@@ -2833,6 +2833,55 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/servers/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Read the keys of new servers, and test the login */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["CheckRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["CheckReply"];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/session": {
         parameters: {
             query?: never;
@@ -3101,6 +3150,129 @@ export interface paths {
                 };
             };
         };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/trusted": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the trusted servers */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description Success */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["PolicyTrustedServer"][];
+                    };
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        put?: never;
+        /** Trust servers; needs the certificate of a node */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["TrustRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/trusted/remove": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Remove a trusted server, or one of its keys */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: {
+                content: {
+                    "application/json": components["schemas"]["DistrustRequest"];
+                };
+            };
+            responses: {
+                /** @description Success */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                /** @description An error or a refusal */
+                default: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["ErrorReply"];
+                    };
+                };
+            };
+        };
+        delete?: never;
         options?: never;
         head?: never;
         patch?: never;
@@ -3446,6 +3618,26 @@ export interface components {
             /** @description Message describes the result. */
             message: string;
         };
+        /** @description CheckReply is the result of a CheckRequest. */
+        CheckReply: {
+            servers: components["schemas"]["ServerCheck"][] | null;
+            /** @description WhyNoTrust is the reason why this caller cannot trust a server now; empty if it can. */
+            why_no_trust?: string;
+        };
+        /** @description CheckRequest asks the leader to examine servers before they are added. */
+        CheckRequest: {
+            servers: string[] | null;
+            /** @description Cluster is the cluster to which they are added; empty for a new one. */
+            cluster?: string;
+            /** @description Account is the entry of mysql.accounts for a new cluster. */
+            account?: string;
+            /** @description LogIn tests the login. Otherwise the leader reads the keys. */
+            log_in?: boolean;
+            /** @description Trust are servers that the leader trusts during this request. That needs a node's certificate. */
+            trust?: components["schemas"]["PolicyTrustedServer"][];
+            /** @description By names the person or program that made the request. */
+            by?: string;
+        };
         /** @description Claim is a set of transactions that a replica has executed and that claim to be from the primary. */
         Claim: {
             /** @description Server is the address of the server, as host:port. */
@@ -3611,6 +3803,8 @@ export interface components {
             site_links?: {
                 [key: string]: components["schemas"]["PolicySiteLink"];
             };
+            /** @description Trust are servers that the leader trusts during a dry run. That needs a node's certificate. */
+            trust?: components["schemas"]["PolicyTrustedServer"][];
             /** @description Remove are clusters that are released and removed with their history. */
             remove?: string[];
             /**
@@ -3662,6 +3856,15 @@ export interface components {
              *     caught up.
              */
             wait?: boolean;
+        };
+        /** @description DistrustRequest removes a trusted server, or one of its keys. */
+        DistrustRequest: {
+            /** @description Server is its address. */
+            server: string;
+            /** @description Fingerprint selects one key. The last key removes the server too. */
+            fingerprint?: string;
+            /** @description By names the person or program that made the request. */
+            by?: string;
         };
         /** @description Advice describes what an operator should do about a finding. */
         DoctorAdvice: {
@@ -4767,6 +4970,8 @@ export interface components {
             by?: string;
             /** @description Login is an account with all privileges on an empty server (add). Remora does not store it. */
             login?: components["schemas"]["Login"];
+            /** @description Trust are servers that the leader trusts during a dry run. That needs a node's certificate. */
+            trust?: components["schemas"]["PolicyTrustedServer"][];
             /**
              * @description Force starts an upgrade in spite of obstacles that the command may remove, or a takeover
              *     while the other site accepts writes.
@@ -5162,6 +5367,13 @@ export interface components {
             /** @description DegradeAfter is how long commits are blocked before BlockedDegrade takes effect. */
             degrade_after: string;
         };
+        /** @description ServerKey is the TLS certificate of a server, or the RSA key with which it receives passwords without TLS. */
+        PolicyServerKey: {
+            /** @description Fingerprint is the SHA-256 sum of the certificate or the key, as openssl prints it. */
+            fingerprint: string;
+            /** @description PEM is the certificate or the public key. */
+            pem: string;
+        };
         /** @description ServerRule sets properties of the servers whose host:port or host matches a shell pattern. */
         PolicyServerRule: {
             /** @description This setting is described in docs/reference/configuration.md. */
@@ -5204,6 +5416,16 @@ export interface components {
         };
         /** @description TablePatterns are shell patterns for the names of tables, which have the form DATABASE.TABLE. */
         PolicyTablePatterns: string[];
+        /** @description TrustedServer is a server that may receive passwords, because a person with the fleet's secret has accepted it. */
+        PolicyTrustedServer: {
+            /** @description Server is its address. */
+            server: string;
+            /**
+             * @description Keys are its accepted keys, the newest last. A server that never asks for the password, or that
+             *     a CA verifies, needs none.
+             */
+            keys?: components["schemas"]["PolicyServerKey"][];
+        };
         /** @description Upstream describes servers outside of the cluster from which its primary replicates, now or after a site switch. */
         PolicyUpstream: {
             /** @description Addresses are all servers that can be the source. Discovery stops there. */
@@ -5253,6 +5475,8 @@ export interface components {
             rights?: {
                 [key: string]: number;
             };
+            /** @description Replication is what the replication account demands of replicas. */
+            replication?: components["schemas"]["ReplicationRules"];
         };
         /** @description Preparation is a wait of a switchover for its lagging target. */
         Preparation: {
@@ -5562,6 +5786,8 @@ export interface components {
             direct_users?: string[];
             /** @description Transactions are the sessions with a transaction that is at least one second old. */
             transactions?: string[];
+            /** @description Warnings describe consequences that the operator should know. Only a dry run sets this field. */
+            warnings?: string[];
         };
         /** @description RecoveryRequest asks for a switchover or a forced failover. */
         RecoveryRequest: {
@@ -5704,6 +5930,18 @@ export interface components {
             lag: string;
             /** @description Missing counts the heartbeats that the replica lacks although its GTID set contains them. */
             missing?: number;
+        };
+        /** @description ReplicationRules are the conditions of the replication account on one server. */
+        ReplicationRules: {
+            /** @description Hosts is a checksum of the hosts that it allows; 0: unknown. */
+            hosts?: number;
+            /**
+             * @description NeedsTLS is true if it or the server requires TLS, and Remora's configuration does not turn that
+             *     on.
+             */
+            needs_tls?: boolean;
+            /** @description NeedsCertificate is true if it requires a certificate, and that configuration names none. */
+            needs_certificate?: boolean;
         };
         /** @description Request is the request of an operator for a recovery. */
         Request: {
@@ -5944,6 +6182,26 @@ export interface components {
              */
             timeout?: string;
         };
+        /** @description ServerCheck is what the leader has found at one address. */
+        ServerCheck: {
+            /** @description Server is the address. */
+            server: string;
+            /** @description Error is why the key could not be read, or why the login has failed or would fail later. */
+            error?: string;
+            /** @description IsListed is true if a file or an earlier command lets this address receive passwords. */
+            is_listed: boolean;
+            /** @description Key is the key that the server presents, if it has one. */
+            key?: components["schemas"]["PolicyServerKey"];
+            /** @description NeedsKey is true if the server does not get the password until Key is trusted. */
+            needs_key?: boolean;
+            /**
+             * @description IsMember is true if the address belongs to the cluster. After a login, the server must also
+             *     have data, and not be another one than the cluster knows there.
+             */
+            is_member?: boolean;
+            /** @description Related are the source and the replicas that the server names after a login. */
+            related?: string[];
+        };
         /** @description Record is what the ledger knows about one server. */
         ServerRecord: {
             /** @description Addr is the address that Remora uses for the server. */
@@ -6173,6 +6431,8 @@ export interface components {
             is_locked?: boolean;
             /** @description Accounts are the names of the users that can log in, sorted. Empty: they were not read. */
             accounts?: string[];
+            /** @description TLSAccounts are those users who can log in only with TLS. */
+            tls_accounts?: string[];
             /**
              * @description HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
              *     one.
@@ -7047,6 +7307,11 @@ export interface components {
             /** @description RuleUsers are the further users whose statements a query rule can send to the cluster, sorted. */
             rule_users?: string[];
             /**
+             * @description MissingUsers are some users of the cluster that other proxies have and this one lacks, sorted.
+             *     Only the leader sets them.
+             */
+            missing_users?: string[];
+            /**
              * @description OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
              *     those of the cluster.
              */
@@ -7061,6 +7326,11 @@ export interface components {
              *     broke. It is empty if there is none.
              */
             repeats_writes?: string;
+            /**
+             * @description ClientLimit describes the limit at which the proxy may refuse new clients, as a clause without
+             *     a subject. It is empty if the proxy is at none.
+             */
+            client_limit?: string;
             /** @description Version is the version of ProxySQL. */
             version?: string;
         };
@@ -7559,6 +7829,8 @@ export interface components {
             connections?: number;
             /** @description MaxConnections is the value of max_connections. It is 0 if that was not read. */
             max_connections?: number;
+            /** @description FullStatementLimit is max_prepared_stmt_count while the server has reached it, and otherwise 0. */
+            full_statement_limit?: number;
             /**
              * @description PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
              *     server writable after its next start. They override the option file.
@@ -7639,6 +7911,12 @@ export interface components {
             lags: {
                 [key: string]: number[];
             } | null;
+        };
+        /** @description TrustRequest lets servers receive passwords. */
+        TrustRequest: {
+            servers: components["schemas"]["PolicyTrustedServer"][] | null;
+            /** @description By names the person or program that made the request. */
+            by?: string;
         };
         /** @description Undo is a change that Remora has made on a server, or may have made, and has to undo. */
         Undo: {
@@ -7826,6 +8104,8 @@ export type CancelRequest = components['schemas']['CancelRequest'];
 export type Candidate = components['schemas']['Candidate'];
 export type Cause = components['schemas']['Cause'];
 export type Check = components['schemas']['Check'];
+export type CheckReply = components['schemas']['CheckReply'];
+export type CheckRequest = components['schemas']['CheckRequest'];
 export type Claim = components['schemas']['Claim'];
 export type Cloning = components['schemas']['Cloning'];
 export type ClusterRow = components['schemas']['ClusterRow'];
@@ -7836,6 +8116,7 @@ export type ConfigRequest = components['schemas']['ConfigRequest'];
 export type ConfirmDataRequest = components['schemas']['ConfirmDataRequest'];
 export type ControlRequest = components['schemas']['ControlRequest'];
 export type Decision = components['schemas']['Decision'];
+export type DistrustRequest = components['schemas']['DistrustRequest'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
 export type DoctorClusterReadiness = components['schemas']['DoctorClusterReadiness'];
 export type DoctorFinding = components['schemas']['DoctorFinding'];
@@ -7920,10 +8201,12 @@ export type PolicyQueries = components['schemas']['PolicyQueries'];
 export type PolicyReaders = components['schemas']['PolicyReaders'];
 export type PolicyRepair = components['schemas']['PolicyRepair'];
 export type PolicySemiSyncPolicy = components['schemas']['PolicySemiSyncPolicy'];
+export type PolicyServerKey = components['schemas']['PolicyServerKey'];
 export type PolicyServerRule = components['schemas']['PolicyServerRule'];
 export type PolicySiteLink = components['schemas']['PolicySiteLink'];
 export type PolicySwitchover = components['schemas']['PolicySwitchover'];
 export type PolicyTablePatterns = components['schemas']['PolicyTablePatterns'];
+export type PolicyTrustedServer = components['schemas']['PolicyTrustedServer'];
 export type PolicyUpstream = components['schemas']['PolicyUpstream'];
 export type Preflight = components['schemas']['Preflight'];
 export type Preparation = components['schemas']['Preparation'];
@@ -7946,6 +8229,7 @@ export type RemoraEvent = components['schemas']['RemoraEvent'];
 export type RemoveRequest = components['schemas']['RemoveRequest'];
 export type ReplicaCount = components['schemas']['ReplicaCount'];
 export type ReplicaHeartbeat = components['schemas']['ReplicaHeartbeat'];
+export type ReplicationRules = components['schemas']['ReplicationRules'];
 export type Request = components['schemas']['Request'];
 export type Rescued = components['schemas']['Rescued'];
 export type RescuedCheck = components['schemas']['RescuedCheck'];
@@ -7956,6 +8240,7 @@ export type RunningRevert = components['schemas']['RunningRevert'];
 export type SavedTransaction = components['schemas']['SavedTransaction'];
 export type SeenCommits = components['schemas']['SeenCommits'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
+export type ServerCheck = components['schemas']['ServerCheck'];
 export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
@@ -8022,6 +8307,7 @@ export type TopologyState = components['schemas']['TopologyState'];
 export type TopologyStored = components['schemas']['TopologyStored'];
 export type TopologyView = components['schemas']['TopologyView'];
 export type Trend = components['schemas']['Trend'];
+export type TrustRequest = components['schemas']['TrustRequest'];
 export type Undo = components['schemas']['Undo'];
 export type UndoList = components['schemas']['UndoList'];
 export type UnsafeStart = components['schemas']['UnsafeStart'];

@@ -15,8 +15,8 @@ func awaitRepair(c *assess.Cluster, on topology.Addr, wait advice.Action) advice
 		return wait
 	}
 	for _, step := range repair.WantedRepairs(c) {
-		t := c.LastTry(step)
-		if (on == "" || on == step.Target) && t != nil && t.Failed() && t.Count > 1 {
+		t, isAwaited := c.LastTry(step), on == "" || on == step.Target
+		if isAwaited && t != nil && t.Failed() && t.Count > 1 {
 			return read(repairPage, step.Target).Saying("the repair %q keeps failing: %s", step, t.Error)
 		}
 	}

@@ -141,7 +141,7 @@ type State struct {
 	// MaxConnections is the value of max_connections. It is 0 if that was not read.
 	MaxConnections int `json:"max_connections,omitempty"`
 	// FullStatementLimit is max_prepared_stmt_count while the server has reached it, and otherwise 0.
-	FullStatementLimit int `json:"full_statement_limit,omitempty"`
+	FullStatementLimit int `json:"full_statement_limit,omitzero" since:"2"`
 
 	// PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
 	// server writable after its next start. They override the option file.

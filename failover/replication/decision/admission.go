@@ -59,8 +59,8 @@ func isForeign(c *assess.Cluster, a topology.Addr) bool {
 }
 
 // refuseForeignServers refuses hostgroups whose clients would reach another cluster than before.
-// Force takes only readers beside servers of the cluster, because writes to the wrong cluster cannot
-// be undone.
+// Force takes only readers beside servers of the cluster, because writes to the wrong cluster
+// cannot be undone.
 func refuseForeignServers(c *assess.Cluster, p *topology.Proxy) *model.Refusal {
 	const remedy = "give this cluster other hostgroups with `remora config apply`, or delete these rows from " +
 		"mysql_servers in that proxy"

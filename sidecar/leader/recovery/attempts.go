@@ -37,8 +37,8 @@ type attempts struct {
 }
 
 // TryPause finds the moment at which a switchover pauses writes. If the step of the result only
-// waits, the attempt has failed, and writes continue. Otherwise the caller must commit the pause now.
-// No write has waited for it before the result has started.
+// waits, the attempt has failed, and writes continue. Otherwise the caller must commit the pause
+// now. No write has waited for it before the result has started.
 func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepResult {
 	a := &p.attempts
 	if a.of != in.Request || a.count == 0 {
