@@ -48,7 +48,7 @@ func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepRes
 	if !a.areNeeded {
 		p.AwaitEndOfLongTransactions(ctx, in)
 	} else if a.count > 0 { // the same rhythm could meet each request at the same point
-		async.Sleep(ctx, shortestOpening+random.N(model.HoldOpening))
+		async.Sleep(ctx, shortestOpening+random.N(model.HoldOpening)) //nolint:gosec // it protects no secret
 	}
 	isWorthwhile := a.areNeeded && p.awaitChance(ctx, in.From)
 	res := model.StepResult{Step: model.Step{Kind: model.HoldWrites, Target: in.From}, Started: time.Now(),
