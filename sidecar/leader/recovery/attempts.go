@@ -82,12 +82,18 @@ func (p *Preparer) AwaitPause(ctx context.Context, in *model.Intent) (steps []mo
 }
 
 // needsAttempts asks the proxies and the primary. Without an answer, the switchover pauses at once.
+// It needs two readings, because a single statement can look like a transaction at its end.
 func (p *Preparer) needsAttempts(ctx context.Context, primary topology.Addr) bool {
-	if !p.Raft.State().Spec(p.Cluster).UsesProxy() {
-		return false
-	}
 	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
+	if !p.Raft.State().Spec(p.Cluster).UsesProxy() || !p.seesIdleWork(ctx, primary) {
+		return false
+	}
+	return p.seesIdleWork(ctx, primary)
+}
+
+// seesIdleWork reports whether a session is idle in a transaction, or has a short advisory lock.
+func (p *Preparer) seesIdleWork(ctx context.Context, primary topology.Addr) bool {
 	var idle int
 	var asking sync.WaitGroup
 	asking.Go(func() { _, idle = p.openTransactions(ctx, primary) })
