@@ -98,9 +98,14 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 		defer cancel()
 		ctl.preparer.AwaitReady(inTerm, &r.Request) // the read replicas may have changed since prepare
 	}
+	awaitClients := func() {}
+	if prepared {
+		awaitClients = ctl.preparer.WatchClients(ctx, cl.Route.Writer)
+	}
 	// Read everything again, because the views may be one probe interval old.
 	ctl.Tests.TestNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, &r.Request)
+	awaitClients()
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
 	}

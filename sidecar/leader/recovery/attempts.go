@@ -43,11 +43,8 @@ func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepRes
 	a := &p.attempts
 	if a.of != in.Request || a.count == 0 {
 		*a = attempts{of: in.Request, until: time.Now().Add(in.TimeForAttempts() - max(0, time.Since(in.At)))}
-		a.areNeeded = in.Request != "" && p.needsAttempts(ctx, in.From)
-	}
-	if !a.areNeeded {
-		p.AwaitEndOfLongTransactions(ctx, in)
-	} else if a.count > 0 { // the same rhythm could meet each request at the same point
+		a.areNeeded = p.decideOnAttempts(ctx, in)
+	} else { // the same rhythm could meet each request at the same point
 		async.Sleep(ctx, shortestOpening+random.N(model.HoldOpening)) //nolint:gosec // it protects no secret
 	}
 	isWorthwhile := a.areNeeded && p.awaitChance(ctx, in.From)
@@ -79,6 +76,32 @@ func (p *Preparer) AwaitPause(ctx context.Context, in *model.Intent) (steps []mo
 			return steps
 		}
 	}
+}
+
+// decideOnAttempts reports whether a switchover makes attempts. If the proxies have shown no need
+// for them, it asks the primary again while it waits for long transactions. That adds no round
+// trip.
+func (p *Preparer) decideOnAttempts(ctx context.Context, in *model.Intent) bool {
+	if in.Request != "" && p.hasSeenIdleWork.Load() {
+		return true
+	}
+	var idle int
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		bounded, cancel := context.WithTimeout(ctx, AskClients)
+		defer cancel()
+		_, idle = p.openTransactions(bounded, in.From)
+	})
+	p.AwaitEndOfLongTransactions(ctx, in)
+	asking.Wait()
+	return in.Request != "" && idle > 0 && p.needsAttempts(ctx, in.From)
+}
+
+// WatchClients finds out beside the other preparations whether a switchover needs attempts.
+func (p *Preparer) WatchClients(ctx context.Context, primary topology.Addr) (wait func()) {
+	var asking sync.WaitGroup
+	asking.Go(func() { p.hasSeenIdleWork.Store(p.needsAttempts(ctx, primary)) })
+	return asking.Wait
 }
 
 // needsAttempts asks the proxies and the primary. Without an answer, the switchover pauses at once.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -80,7 +81,8 @@ type Preparer struct {
 	Refresher  *survey.Refresher
 	Background *sync.WaitGroup
 
-	attempts attempts
+	attempts        attempts
+	hasSeenIdleWork atomic.Bool // before the last switchover; see [Preparer.WatchClients]
 }
 
 // Prepare tells all proxies to let sessions change servers, unless applications may depend on
