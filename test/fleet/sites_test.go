@@ -129,11 +129,21 @@ func (s *sites) settled(active, standby *fleet.Fleet) {
 	})
 }
 
-func (s *sites) active() *fleet.Fleet {
-	if clusterOf(s.ctx, s.west).Site.State == model.SiteActive {
-		return s.west
-	}
-	return s.east
+// active returns the site that says so. A site that does not answer proves nothing about the other.
+func (s *sites) active() (active *fleet.Fleet) {
+	s.t.Helper()
+	eventually(s.t, s.ctx, "an active site", func() (bool, string) {
+		var messages []string
+		for _, active = range []*fleet.Fleet{s.west, s.east} {
+			site := clusterOf(s.ctx, active).Site
+			if site.State == model.SiteActive {
+				return true, ""
+			}
+			messages = append(messages, site.Message)
+		}
+		return false, strings.Join(messages, "; ")
+	})
+	return active
 }
 
 func (s *sites) other(f *fleet.Fleet) *fleet.Fleet {
@@ -287,7 +297,10 @@ func (s *sites) writeAtStandby(statement string) *fleet.Fleet {
 	}
 	before := count()
 	must(s.t, s.primary(f).Exec(s.ctx, statements...))
-	eventually(s.t, s.ctx, "a saved transaction", func() (bool, string) { return count() > before, "" })
+	eventually(s.t, s.ctx, "a saved transaction", func() (bool, string) {
+		c := clusterOf(s.ctx, f)
+		return count() > before, fmt.Sprintf("%s; %s; %v", c.Site.Message, c.Message, c.Findings)
+	})
 	return f
 }
 
