@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -58,7 +59,8 @@ func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
 		"another cluster":          {topology.Proxy{Writer: other, Readers: []topology.Addr{other}}, false},
 		"only readers":             {topology.Proxy{Readers: []topology.Addr{other}}, false},
 		"only the writer":          {topology.Proxy{Writer: other, Readers: []topology.Addr{fake.B}}, false},
-		"an old copy of this one":  {topology.Proxy{Writer: fake.B, Readers: []topology.Addr{other}}, true},
+		"only the reader group":    {topology.Proxy{Writer: fake.B, Readers: []topology.Addr{other}}, false},
+		"an old copy of this one":  {topology.Proxy{Writer: fake.B, Readers: []topology.Addr{fake.B, other}}, true},
 		"routed by Remora earlier": {topology.Proxy{Writer: other, WasManaged: true}, true},
 		"no rows":                  {topology.Proxy{}, true},
 	} {
@@ -79,6 +81,27 @@ func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
 				f.proxy.Mu.Unlock()
 				if after(time.Minute); (len(f.wrote()) > 0) != c.isTaken || f.local.States.IsUnrouted("main") == c.isTaken {
 					t.Errorf("%s, lease %t: without the rows, the calls are %v", name, hasLease, f.wrote())
+				}
+			})
+		}
+	}
+}
+
+func TestAProxyIsNotChangedBeforeItWasRead(t *testing.T) {
+	for _, cause := range []error{proxysql.ErrBusy, proxysql.ErrUnreachable, context.DeadlineExceeded} {
+		for _, hasLease := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFollower()
+				f.peer.Set(hasLease)
+				f.proxy.Now, f.proxy.Err = topology.Proxy{Writer: "shop-db:3306"}, cause
+				f.routed(t)
+				after := f.start(t)
+				after(time.Minute)
+				f.proxy.Mu.Lock()
+				f.proxy.Err = nil
+				f.proxy.Mu.Unlock()
+				if after(time.Minute); len(f.wrote()) > 0 || !f.local.States.IsForeign("main") {
+					t.Errorf("%v, lease %t: the calls are %v", cause, hasLease, slices.Compact(f.wrote()))
 				}
 			})
 		}

@@ -99,6 +99,9 @@ func (k *reconciler) close(ctx context.Context) time.Duration {
 // fenceWriter fences the writer through the admin interface. A hard fence also ends the sessions
 // that could still commit there.
 func (k *reconciler) fenceWriter(ctx context.Context, hard bool) error {
+	if k.unexamined != nil {
+		return k.unexamined
+	}
 	if err := k.Admin.Fence(ctx, k.cluster, k.hostgroups(), hard); err != nil || !hard {
 		return err
 	}

@@ -14,25 +14,22 @@ import (
 // A node can join with a ProxySQL that uses the hostgroups of a cluster for other servers. A route
 // would send the writes of their applications to this cluster, and a fence would stop them.
 
-// leaveForeignProxy examines a proxy before Remora changes it for the first time. isLeft is true
-// while it must stay as it is.
-func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route) (wait time.Duration, isLeft bool) {
+// examine reads a proxy before Remora changes it for the first time. While that fails, k.unexamined
+// has the cause, and the admin interface gets no change. A cutoff is still possible, because a node
+// that has lost its disk may be routing to the primary.
+func (k *reconciler) examine(ctx context.Context, want topology.Route) topology.Proxy {
+	k.unexamined = nil
 	if k.isOwn || k.Acknowledged.Route(k.cluster).Epoch > 0 {
 		k.States.setForeign(k.cluster, false)
-		return 0, false
+		return topology.Proxy{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.Config.ProxySQL.Timeout.D())
 	defer cancel()
 	p, err := k.Admin.Observe(ctx, topology.Route{Cluster: k.cluster, Writer: want.Writer, Servers: want.Servers,
 		Rows: want.Rows}, k.groups)
 	if err != nil {
-		// A proxy that hangs may have to be cut off, so it takes the usual way.
-		isClosed := isRefused(err) || errors.Is(err, proxysql.ErrLoginRefused)
-		if (isClosed && !k.Reached.WasReached()) || k.States.IsForeign(k.cluster) {
-			k.failed(topology.Proxy{}, err)
-			return retryProxy, true
-		}
-		return 0, false
+		k.unexamined = err
+		return topology.Proxy{}
 	}
 	spec := k.Specs().Clusters[k.cluster]
 	members := slices.Concat(want.Servers, want.Forward, k.Servers(k.cluster), spec.Seeds)
@@ -42,10 +39,25 @@ func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route)
 	isMember := func(a topology.Addr) bool { return slices.Contains(members, a) || spec.Policy.Server(a).Ignore }
 	// Sessions keep their default hostgroup, so the removal of the rows proves nothing.
 	k.others = foreignServers(p, k.others, isMember)
-	k.States.setForeign(k.cluster, len(k.others) > 0)
-	if len(k.others) == 0 {
-		k.isOwn = true
+	k.isOwn = len(k.others) == 0
+	k.States.setForeign(k.cluster, !k.isOwn)
+	return p
+}
+
+// leaveForeignProxy reports a proxy that Remora does not change. isLeft is false for all others.
+func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route) (wait time.Duration, isLeft bool) {
+	p := k.examine(ctx, want)
+	isClosed := isRefused(k.unexamined) || errors.Is(k.unexamined, proxysql.ErrLoginRefused)
+	isForeign := k.States.IsForeign(k.cluster)
+	if (isClosed && !k.Reached.WasReached()) || (isForeign && k.unexamined != nil) {
+		k.failed(p, k.unexamined)
+		return retryProxy, true
+	}
+	if !isForeign {
 		return 0, false
+	}
+	if err := k.release(ctx); err != nil {
+		k.Log.Warn("proxy cutoff not released", "error", err)
 	}
 	p.Drift = nil // these are the changes that a route would make
 	p.Conflict = fmt.Sprintf("the hostgroups %d and %d have served %s, outside of cluster %s. Move these servers, their "+
@@ -57,16 +69,28 @@ func (k *reconciler) leaveForeignProxy(ctx context.Context, want topology.Route)
 	return k.untilLook(), true
 }
 
-// foreignServers returns the servers outside of the cluster for which a proxy uses its hostgroups,
-// or has used them earlier. The writer decides, because an old copy of the configuration can have
-// readers that are gone.
-func foreignServers(p topology.Proxy, earlier []topology.Addr, isMember func(topology.Addr) bool) []topology.Addr {
-	used := []topology.Addr{p.Writer}
-	if p.Writer == "" && !slices.ContainsFunc(p.Readers, isMember) {
-		used = p.Readers
+// awaitExamination takes the place of a route that cannot be applied before [reconciler.examine]
+// has succeeded. It stores no route, which would pass for a proof that the hostgroups are Remora's.
+func (k *reconciler) awaitExamination(want topology.Route) time.Duration {
+	err := k.unexamined
+	if want.Mode == topology.Fenced {
+		err = k.cutOff(err)
 	}
-	if p.WasManaged {
-		used = nil
+	k.failed(topology.Proxy{}, err)
+	k.logOnce("cannot read ProxySQL configuration", "error", err)
+	return retryProxy
+}
+
+// foreignServers returns the servers of each hostgroup that serves no member of the cluster, and
+// those that were found earlier. One member is enough among the readers, because an old copy of the
+// configuration can have readers that are gone.
+func foreignServers(p topology.Proxy, earlier []topology.Addr, isMember func(topology.Addr) bool) []topology.Addr {
+	var used []topology.Addr
+	if !p.WasManaged {
+		used = append(used, p.Writer)
+		if !slices.ContainsFunc(p.Readers, isMember) {
+			used = append(used, p.Readers...)
+		}
 	}
 	return slices.DeleteFunc(topology.SortAddrs(slices.Concat(earlier, used)), isMember)
 }

@@ -168,6 +168,7 @@ type reconciler struct {
 	isTakingOver    bool
 	isOwn           bool            // the hostgroups were seen to serve no other servers
 	others          []topology.Addr // those that they have served instead
+	unexamined      error           // why neither is known yet
 	lastCheckFailed bool            // the last check of ProxySQL failed
 	hung            bool            // ProxySQL did not answer in time, and has not answered since
 	saved           uint64          // epoch of the copy on ProxySQL's disk
@@ -234,6 +235,9 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	mustClose, isObserved := k.MustClose(state), k.IsObserved(state, k.cluster)
 	isLeftAlone := isObserved || k.States.IsForeign(k.cluster)
 	if mustClose && !isLeftAlone && want.Mode != topology.Observed {
+		if k.examine(ctx, want); k.States.IsForeign(k.cluster) {
+			return 0
+		}
 		return k.close(ctx)
 	}
 	k.States.setClosed(k.cluster, mustClose && isLeftAlone)
@@ -254,6 +258,9 @@ func (k *reconciler) step(ctx context.Context) time.Duration {
 	}
 	if wait, done := k.notPermitted(ctx, state.Index, want); done {
 		return wait
+	}
+	if k.unexamined != nil {
+		return k.awaitExamination(want)
 	}
 	if want.Mode == topology.Observed {
 		return k.releaseProxy(ctx, want)
