@@ -97,6 +97,11 @@ func (l Attempts) With(owner Owner, res StepResult, err error) Attempts {
 		saving := StepKey{Kind: SaveErrant, Target: res.Step.Target}
 		l = xslices.Filter(l, func(t Attempt) bool { return t.Step != saving })
 	}
+	if res.Step.Kind == Detach && owner != OwnerRepair { // so the need for a source has not "returned"
+		l = xslices.Filter(l, func(t Attempt) bool {
+			return t.Step.Kind != Repoint || t.Step.Target != res.Step.Target || t.Failed()
+		})
+	}
 	t := l.Find(owner, res.Step)
 	if t.Step.Kind == "" || (owner == OwnerRecovery && !t.Failed()) {
 		t.Step, t.Owner, t.First = res.Step.Key(), owner, res.Started

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 func TestHowAttemptsAreCounted(t *testing.T) {
@@ -47,6 +48,17 @@ func TestARevertEndsTheCountOfSaves(t *testing.T) {
 			With(OwnerRepair, StepResult{Step: Step{Kind: Discard, Target: "a:3306"}, Error: text}, nil)
 		if list.Find(OwnerRepair, save).Count != want || list.Find(OwnerRepair, other).Count != 1 {
 			t.Errorf("after the error %q: %+v", text, list)
+		}
+	}
+}
+
+func TestARemovedSourceEndsTheCountOfRepoints(t *testing.T) {
+	repoint := Step{Kind: Repoint, Target: "a:3306", Source: "b:3306"}
+	for target, want := range map[topology.Addr]int{"a:3306": 0, "c:3306": 1} {
+		list := Attempts{}.With(OwnerRepair, StepResult{Step: repoint}, nil).
+			With(OwnerSite, StepResult{Step: Step{Kind: Detach, Target: target}}, nil)
+		if list.Find(OwnerRepair, repoint).Count != want {
+			t.Errorf("after a step on %s: %+v", target, list)
 		}
 	}
 }
