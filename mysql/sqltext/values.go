@@ -3,6 +3,7 @@ package sqltext
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // An error of a server can quote a row, or a statement with a password, in any language. So these
@@ -40,7 +41,7 @@ func ApplierError(number int, text string) string {
 	if isOfThread(number) && !aboutEvent.MatchString(text) {
 		return text
 	}
-	known := applierWords.FindString(text)
+	known := applierWords().FindString(text)
 	if known == text {
 		return text
 	}
@@ -51,8 +52,11 @@ func ApplierError(number int, text string) string {
 var aboutEvent = regexp.MustCompile(`Could not execute|on query\.|Query: ?'|executing row event|on opening tables`)
 
 // applierWords matches a sequence of known phrases at the start of a text. NAME is that of a
-// database, table, column or type.
-var applierWords = regexp.MustCompile(`^(?:(?:` + strings.ReplaceAll(strings.Join([]string{
+// database, table, column or type. Compiling it would double the time that each command needs to
+// start.
+var applierWords = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(applierPattern) })
+
+var applierPattern = `^(?:(?:` + strings.ReplaceAll(strings.Join([]string{
 	`Coordinator stopped because there were error\(s\) in the worker\(s\)\. The most recent failure being:`,
 	`Worker \d+ failed executing transaction '[\w:-]*' at (?:(?:source|master) log [^ ,]*, )?end_log_pos \d+[;.]`,
 	`See error log and/or performance_schema\.replication_applier_status_by_worker table for more details about this ` +
@@ -78,4 +82,4 @@ var applierWords = regexp.MustCompile(`^(?:(?:` + strings.ReplaceAll(strings.Joi
 	`XAER_DUPID: The XID already exists`,
 	`[A-Z ,]+ command denied to user NAME@NAME for table NAME`,
 	regexp.QuoteMeta(Omitted),
-}, "|"), "NAME", `'[^']{0,400}'`) + `) *)*`)
+}, "|"), "NAME", `'[^']{0,400}'`) + `) *)*`
