@@ -115,6 +115,11 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 		}
 		return b
 	}
+	cutOff := func(d time.Duration) *scene.Builder {
+		b := fails(topology.ServerFailure{Server: scene.At("a"), Writer: true}, 1).Freeze("a", 0)
+		b.Inst("a").ReadAt = scene.Noon.Add(-d)
+		return b
+	}
 	tests := []struct {
 		name     string
 		b        *scene.Builder
@@ -130,8 +135,8 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 			model.WritesPossible, "", true},
 		{"one shuns a dead reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 1).Kill("b"),
 			model.WritesPossible, "", false},
-		{"no sidecar can connect either", fails(topology.ServerFailure{Server: scene.At("a"), Writer: true}, 1).
-			Freeze("a", 0), model.WritesUnknown, "remora failover main --to b:3306", true},
+		{"no sidecar can connect either", cutOff(time.Minute), model.WritesUnknown, "remora failover main --to b:3306", true},
+		{"that has just begun, as after a crash", cutOff(time.Second), model.WritesUnknown, "", true},
 		{"all shun a reader", fails(topology.ServerFailure{Server: scene.At("b"), Shunned: true}, 3),
 			model.WritesPossible, "", false},
 	}

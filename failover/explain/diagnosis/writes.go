@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
@@ -364,7 +365,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 		return writesWithoutConnections(c)
 	case c.Primary.AcceptsLogins():
 		w.Cause = fmt.Sprintf("Primary %s accepts logins, but its status query does not end.", c.PrimaryAddr)
-		w.Actions = append([]advice.Action{restoreServer(c, c.Primary)}, failoverActions(c)...)
+		w.Actions = append([]advice.Action{restoreServer(c, c.Primary)}, lastResort(c)...)
 	case isStuck(c):
 		w.Cause = fmt.Sprintf("Primary %s is responding, but Remora cannot query it%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
@@ -374,7 +375,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
-		w.Actions = append([]advice.Action{checkNetwork("an application host", c.PrimaryAddr)}, failoverActions(c)...)
+		w.Actions = append([]advice.Action{checkNetwork("an application host", c.PrimaryAddr)}, lastResort(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
 			c.PrimaryAddr, phrase.List(c.ObserversOfFailure(c.Primary)))
@@ -404,8 +405,18 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 	if len(w.Actions) == 0 || (isStuck(c) && w.Possible != model.WritesImpossible) {
 		return w
 	}
-	w.Actions = append(w.Actions, failoverActions(c)...)
+	w.Actions = append(w.Actions, lastResort(c)...)
 	return w
+}
+
+// lastResort proposes a forced failover from a primary that is not shown to be dead. At first it
+// proposes none: in the moment after a crash, the replicas also seem to be receiving.
+func lastResort(c *assess.Cluster) []advice.Action {
+	const settling = 3 * time.Second
+	if c.Primary.WasRead() && c.Snapshot.TakenAt.Sub(c.Primary.ReadAt) < settling {
+		return nil
+	}
+	return failoverActions(c)
 }
 
 // proxiesInService leaves out proxies that start or leave, and silent agents, unless no others
