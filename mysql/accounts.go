@@ -124,14 +124,19 @@ func (p process) isActiveTool() bool {
 // SessionUsers returns the users whose sessions a switchover would end on a primary, sorted.
 func (s *Servers) SessionUsers(ctx context.Context, addr topology.Addr) (users []string, err error) {
 	err = s.as(ctx, "read sessions", addr, func(ctx context.Context, a *actor) error {
-		processes, err := a.processes(ctx, a.session)
-		for _, p := range applicationSessions(processes, a.keep()) {
-			if p.user != a.cfg.User {
-				users = append(users, p.user)
-			}
-		}
+		users, err = a.sessionUsers(ctx)
 		return err
 	})
+	return users, err
+}
+
+func (a *actor) sessionUsers(ctx context.Context) (users []string, _ error) {
+	processes, err := a.processes(ctx, a.session)
+	for _, p := range applicationSessions(processes, a.keep()) {
+		if p.user != a.cfg.User {
+			users = append(users, p.user)
+		}
+	}
 	slices.Sort(users)
 	return slices.Compact(users), err
 }

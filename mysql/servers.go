@@ -31,6 +31,10 @@ type Servers struct {
 	// ID; see [topology.Identity]. Nil allows every server. Set it before the first Do.
 	CheckIdentity func(addr topology.Addr, id string) error
 
+	// ProxyPasswords returns the passwords of this node's proxy by user, and may be nil. Set it before
+	// the first test.
+	ProxyPasswords func(ctx context.Context) (map[string]string, error)
+
 	cfg *session.Config
 	log *slog.Logger
 
@@ -39,6 +43,8 @@ type Servers struct {
 	acts     sync.WaitGroup
 	lost     lostStatements
 	refusals sync.Map // by address: the last [accountRefusal]
+	// passwordVerdicts has the last [passwordVerdicts] for each address.
+	passwordVerdicts sync.Map
 	// accountVersions has a string for each address, see [Servers.noteAccounts].
 	accountVersions sync.Map
 	closed          sync.Map     // by address: the [closedEvents]

@@ -63,6 +63,9 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if writes || replication {
 			found.Setup = a.readSetup(ctx)
 		}
+		if inProxy := s.proxyPasswords(ctx); inProxy != nil {
+			found.WrongPasswords = s.wrongPasswords(ctx, a, inProxy)
+		}
 		return nil
 	})
 	if errors.As(err, new(otherServerError)) && writes {

@@ -42,6 +42,7 @@ type Admin struct {
 	// listingSince is when an unanswered query of the process list began; nil if there is none.
 	listingSince atomic.Pointer[time.Time]
 	lastRound    time.Duration // only work uses it
+	passwords    lastPasswords
 
 	// The following fields belong to the holder of the token.
 	conn          *client.Conn // nil: not connected

@@ -72,6 +72,8 @@ type Ports struct {
 	Greet      func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error)
 
 	ProxySetup ProxySetup // nil on a witness
+	// ProxyPasswords is [proxysql.Admin.Passwords]; nil on a witness.
+	ProxyPasswords func(ctx context.Context) (map[string]string, error)
 	// SetupClient reaches the voter whose API is at host:port; nil: the proxies are not compared.
 	SetupClient func(addr string) SetupClient
 

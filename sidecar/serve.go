@@ -250,7 +250,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		}
 	})
 	ports.Proxy, ports.ProxyExaminer, ports.ProxyConnectionLost = admin, admin, broke
-	ports.ProxyClients, ports.ProxySetup = admin, admin.Setup
+	ports.ProxyClients, ports.ProxySetup, ports.ProxyPasswords = admin, admin.Setup, admin.Passwords
 	return nil
 }
 
@@ -272,7 +272,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 		if !ok {
 			servers := mysql.NewServers(passwords.adapter(cluster), log.With("cluster", cluster))
 			servers.Confirm, servers.Verify = ports.Consensus.Confirm, ports.Consensus.Verify
-			servers.CheckIdentity = CheckIdentity(ports, cluster)
+			servers.CheckIdentity, servers.ProxyPasswords = CheckIdentity(ports, cluster), ports.ProxyPasswords
 			known, _ = all.LoadOrStore(cluster, servers)
 		}
 		s := known.(*mysql.Servers)

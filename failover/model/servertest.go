@@ -44,6 +44,8 @@ type ServerTest struct {
 	Accounts []string `json:"accounts,omitempty"`
 	// TLSAccounts are those users who can log in only with TLS.
 	TLSAccounts []string `json:"tls_accounts,omitempty"`
+	// WrongPasswords reach the decisions as a part of [topology.LoginFailures]. Nil: not compared.
+	WrongPasswords []topology.WrongPassword `json:"-"`
 	// HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
 	// one.
 	HasOldAccounts bool `json:"has_old_accounts,omitempty"`

@@ -105,6 +105,10 @@ type Texts struct {
 	// IgnoreReadOnly selects `grantee` and `privilege` of the accounts that read_only does not stop.
 	// IgnoreReadOnlyByRole selects `name`, `host` and the role `via` of those that a role exempts.
 	IgnoreReadOnly, IgnoreReadOnlyByRole string
+	// Credentials is a query with a placeholder for a list of users. For each account it returns
+	// "name", "plugin", and the "hash" in hexadecimal. The plugin is empty if a second way to log in
+	// exists.
+	Credentials string
 	// Passwords is a query with a placeholder for a list of users. For each account it returns "name",
 	// the Unix time at which its password "expires" (0: never), the "most" wrong passwords that it
 	// tolerates (0: any number), and a "version" that changes with the account.

@@ -37,6 +37,9 @@ var mariadbTexts = Texts{
 		" MD5(Priv) AS version, CAST(JSON_VALUE(Priv, '$.password_last_changed') AS SIGNED) AS changed," +
 		" IFNULL(NULLIF(CAST(JSON_VALUE(Priv, '$.password_lifetime') AS SIGNED), -1), @@default_password_lifetime) AS days" +
 		" FROM mysql.global_priv WHERE User IN (%s)) a",
+	Credentials: "SELECT User AS name, HEX(IFNULL(JSON_VALUE(Priv, '$.authentication_string'), '')) AS hash," +
+		" IF(JSON_EXISTS(Priv, '$.auth_or'), '', IFNULL(JSON_VALUE(Priv, '$.plugin'), '')) AS plugin" +
+		" FROM mysql.global_priv WHERE User IN (%s)",
 	AnyEvent:     "SELECT 1 FROM mysql.event LIMIT 1", // information_schema would copy all of them first
 	DisableEvent: "DISABLE ON SLAVE",
 }

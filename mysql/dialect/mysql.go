@@ -68,6 +68,8 @@ func mysqlTexts(binlogEnd, disableEvent string) Texts {
 			" UNIX_TIMESTAMP(password_last_changed) AS changed, IFNULL(password_lifetime, @@default_password_lifetime) AS days," +
 			" IFNULL(User_attributes->>'$.Password_locking.failed_login_attempts', 0) AS most" +
 			" FROM mysql.user WHERE User IN (%s)) a",
+		Credentials: "SELECT User AS name, HEX(authentication_string) AS hash," +
+			" IF(User_attributes->'$.additional_password' IS NULL, plugin, '') AS plugin FROM mysql.user WHERE User IN (%s)",
 		AnyEvent:     "SELECT 1 FROM information_schema.EVENTS LIMIT 1",
 		DisableEvent: disableEvent, NoChange: "FLUSH OPTIMIZER_COSTS",
 		// With the receiver stopped, all options can be changed except SOURCE_AUTO_POSITION,

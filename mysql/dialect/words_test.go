@@ -165,9 +165,9 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	words := d.Texts()
 	from("Texts", text(words.ReadOnly), text(words.ServerID), text(words.BinlogEnd), text(words.Sessions),
 		text(words.UsableAccounts), text(words.PrivilegedUsers), text(words.AnyEvent),
-		text(words.IgnoreReadOnly), text(words.IgnoreReadOnlyByRole),
+		text(words.IgnoreReadOnly), text(words.IgnoreReadOnlyByRole), text(fmt.Sprintf(words.Credentials, "'root'")),
 		text(fmt.Sprintf(words.Passwords, "'root'")), text(words.NoChange), text("ALTER EVENT lab.none "+words.DisableEvent))
-	if n := reflect.TypeFor[Texts]().NumField(); n != 13 {
+	if n := reflect.TypeFor[Texts]().NumField(); n != 14 {
 		t.Errorf("texts has %d fields: add the new one here", n)
 	}
 	from("Limited", text(d.Limited("SELECT 1", time.Second)))

@@ -93,9 +93,10 @@ func (t *Tests) completed() {
 	t.complete = len(t.samples.Where(func(r result) bool { return r.Server != "" })) > 0
 }
 
-// refusedBy reports whether a server refused one of the accounts.
+// refusedBy reports whether a server refused one of the accounts, or a password of the proxy.
 func (t *Tests) refusedBy(a topology.Addr) bool {
-	return t.samples.Last(a).Value.isRefused()
+	last := t.samples.Last(a).Value
+	return last.isRefused() || len(last.WrongPasswords) > 0
 }
 
 // forgetRemoved deletes the results of servers that belong to no cluster.
@@ -116,7 +117,28 @@ func (t *Tests) LoginFailures() *topology.LoginFailures {
 		return nil
 	}
 	l := t.refusals(func(topology.Addr, refusal) bool { return true }, func(topology.Addr, refusal) bool { return true })
+	l.Applications = t.wrongPasswords()
 	return &l
+}
+
+// wrongPasswords returns those of all servers. If there are too many, it keeps whole users, and
+// prefers those with sessions.
+func (t *Tests) wrongPasswords() (list []topology.WrongPassword) {
+	byUser, isConnected := map[string][]topology.WrongPassword{}, map[string]bool{}
+	all := t.samples.Where(func(r result) bool { return len(r.WrongPasswords) > 0 })
+	for _, a := range slices.Sorted(maps.Keys(all)) {
+		for _, w := range all[a].Value.WrongPasswords {
+			byUser[w.User], isConnected[w.User] = append(byUser[w.User], w), isConnected[w.User] || w.HasSessions
+		}
+	}
+	for _, hasSessions := range []bool{true, false} {
+		for _, user := range slices.Sorted(maps.Keys(byUser)) {
+			if isConnected[user] == hasSessions && len(list)+len(byUser[user]) <= topology.MaxWrongPasswords {
+				list = append(list, byUser[user]...)
+			}
+		}
+	}
+	return list
 }
 
 // RefusedLong returns the refused logins that count against this node as the leader. These are the

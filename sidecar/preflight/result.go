@@ -33,6 +33,9 @@ func merge(before, now result) result {
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
+	if now.WrongPasswords == nil {
+		now.WrongPasswords = before.WrongPasswords
+	}
 	if len(now.Setup.Variables) == 0 {
 		now.Setup = before.Setup
 	}
@@ -53,6 +56,9 @@ func needsCycle(before, now model.ServerTest) bool {
 	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
 	if !before.Preflight.At.IsZero() {
 		before.Preflight.At = now.Preflight.At
+	}
+	if len(before.WrongPasswords)+len(now.WrongPasswords) == 0 {
+		before.WrongPasswords = now.WrongPasswords
 	}
 	before.ListedAt, before.Databases, before.Dropped = now.ListedAt, now.Databases, now.Dropped
 	return !reflect.DeepEqual(before, now)

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
@@ -103,19 +104,19 @@ func TestANodeSaysWhichOfItsPasswordsAreRefused(t *testing.T) {
 		Replication: topology.Refusals{Count: 1, Cause: topology.CauseLoginRefused,
 			First: fake.A, Error: "wrong password"},
 	}
-	if got := found.LoginFailures(); got == nil || *got != want {
+	if got := found.LoginFailures(); got == nil || !reflect.DeepEqual(*got, want) {
 		t.Errorf("refused: %+v, want %+v", got, want)
 	}
-	if got := found.RefusedLong(now.Add(5*time.Second), every); got != (topology.LoginFailures{}) {
+	if got := found.RefusedLong(now.Add(5*time.Second), every); !reflect.DeepEqual(got, topology.LoginFailures{}) {
 		t.Errorf("counted against this node before the others have tested their passwords: %+v", got)
 	}
-	if got := found.RefusedLong(now.Add(2*time.Minute), every); got != want {
+	if got := found.RefusedLong(now.Add(2*time.Minute), every); !reflect.DeepEqual(got, want) {
 		t.Errorf("not counted against this node: %+v", got)
 	}
 	found.samples.Forget(func(a topology.Addr) bool { return a == fake.C })
 	found.keep(full(model.ServerTest{Server: fake.B, At: now}))
 	found.keep(full(model.ServerTest{Server: fake.A, At: now}))
-	if got := found.LoginFailures(); got == nil || *got != (topology.LoginFailures{}) {
+	if got := found.LoginFailures(); got == nil || !reflect.DeepEqual(*got, topology.LoginFailures{}) {
 		t.Errorf("after the repair: %+v", got)
 	}
 }

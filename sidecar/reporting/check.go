@@ -74,6 +74,10 @@ func truncateRefusals(l *topology.LoginFailures) *topology.LoginFailures {
 	}
 	own := *l
 	own.Proxy = clip(own.Proxy)
+	own.Applications = slices.Clone(own.Applications[:min(len(own.Applications), topology.MaxWrongPasswords)])
+	for n, w := range own.Applications {
+		own.Applications[n].Server, own.Applications[n].User = clip(w.Server), clip(w.User)
+	}
 	for _, r := range []*topology.Refusals{&own.Servers, &own.Replication} {
 		r.First, r.Error = clip(r.First), clip(r.Error)
 	}

@@ -124,7 +124,7 @@ var rules = []rule{
 	{pkg: "mysql/session", imports: "internal/dial internal/pemfile " +
 		"failover/model/topology internal/async mysql/client mysql/dialect mysql/login mysql/sqltext"},
 	{pkg: "mysql/accounts", imports: "failover/model/gtid failover/model/topology doctor mysql/client mysql/dialect " +
-		"mysql/session mysql/sqltext"},
+		"mysql/session mysql/sqltext github.com/pingcap/tidb"},
 	{pkg: "mysql/probe", tests: "test/lab", imports: "failover/model/gtid failover/model/topology internal/sample " +
 		"mysql/client mysql/dialect mysql/session mysql/sqltext"},
 	{

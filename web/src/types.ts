@@ -7116,6 +7116,8 @@ export interface components {
             replication?: components["schemas"]["TopologyRefusals"];
             /** @description Proxy is the error of a ProxySQL that refuses proxysql.password. */
             proxy?: string;
+            /** @description Applications are the passwords in the ProxySQL of the sidecar that a server would refuse. */
+            applications?: components["schemas"]["TopologyWrongPassword"][];
         };
         /** @description Override is an operator's change of one proxy while its sidecar had no leader. */
         TopologyOverride: {
@@ -7904,6 +7906,15 @@ export interface components {
              */
             state_at?: string;
         };
+        /** @description WrongPassword names a user of a proxy whose password fits none of its accounts on a server. */
+        TopologyWrongPassword: {
+            /** @description Server is the address of the server. */
+            server: string;
+            /** @description User is the name of the user. */
+            user: string;
+            /** @description HasSessions is true if the user is still connected to the server. */
+            has_sessions?: boolean;
+        };
         /** @description Trend is what the current leader has measured in the last hour, in intervals of 15 s. */
         Trend: {
             times: number[] | null;
@@ -8306,6 +8317,7 @@ export type TopologySource = components['schemas']['TopologySource'];
 export type TopologyState = components['schemas']['TopologyState'];
 export type TopologyStored = components['schemas']['TopologyStored'];
 export type TopologyView = components['schemas']['TopologyView'];
+export type TopologyWrongPassword = components['schemas']['TopologyWrongPassword'];
 export type Trend = components['schemas']['Trend'];
 export type TrustRequest = components['schemas']['TrustRequest'];
 export type Undo = components['schemas']['Undo'];

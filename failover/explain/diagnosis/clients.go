@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -159,7 +160,7 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		return nil, nil
 	}
 	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
-	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
+	switch users := cmp.Or(c.DescribeRefusedUsers(c.PrimaryAddr), c.DescribeWrongPassword(c.PrimaryAddr)); {
 	case x.Lagged:
 		return cause, []advice.Action{readAt(shunnedPage, p.Node).Saying("check max_replication_lag of the writer hostgroup")}
 	case users != nil:

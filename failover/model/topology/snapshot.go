@@ -56,6 +56,21 @@ type LoginFailures struct {
 	Replication Refusals `json:"replication,omitzero"`
 	// Proxy is the error of a ProxySQL that refuses proxysql.password.
 	Proxy string `json:"proxy,omitempty"`
+	// Applications are the passwords in the ProxySQL of the sidecar that a server would refuse.
+	Applications []WrongPassword `json:"applications,omitempty"`
+}
+
+// MaxWrongPasswords limits [LoginFailures.Applications].
+const MaxWrongPasswords = 256
+
+// WrongPassword names a user of a proxy whose password fits none of its accounts on a server.
+type WrongPassword struct {
+	// Server is the address of the server.
+	Server Addr `json:"server"`
+	// User is the name of the user.
+	User string `json:"user"`
+	// HasSessions is true if the user is still connected to the server.
+	HasSessions bool `json:"has_sessions,omitempty"`
 }
 
 // Refusals are the servers that refuse an account.

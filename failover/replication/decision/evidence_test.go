@@ -129,6 +129,33 @@ func TestReadyNeedsProxiesThatUseTheRequiredTLS(t *testing.T) {
 	}
 }
 
+func TestReadyNeedsPasswordsThatTheFuturePrimaryAccepts(t *testing.T) {
+	on := func(user string, servers ...string) (list []topology.WrongPassword) {
+		for _, name := range servers {
+			list = append(list, topology.WrongPassword{Server: scene.At(name), User: user})
+		}
+		return list
+	}
+	pooled := topology.WrongPassword{Server: scene.At("a"), User: "app", HasSessions: true}
+	for name, c := range map[string]struct {
+		wrong  []topology.WrongPassword
+		target string // empty: not ready
+	}{
+		"on the replicas":     {on("app", "b", "c"), ""},
+		"hidden by the pool":  {append(on("app", "b", "c"), pooled), ""},
+		"an obsolete user":    {on("app", "a", "b", "c"), "b"},
+		"of another cluster":  {on("shop", "b", "c"), "b"},
+		"one replica is left": {on("app", "b"), "c"},
+	} {
+		b := tested("b", "c").LogIns("s1", &topology.LoginFailures{}, "s2", &topology.LoginFailures{Applications: c.wrong})
+		b.Proxy("s2", func(p *topology.Proxy) { p.Users = []string{"app"} })
+		r := decision.Examine(b.Assessed()).Readiness
+		if r.IsReady() != (c.target != "") || (r.IsReady() && r.Target != scene.At(c.target)) {
+			t.Errorf("%s: %s, with %s", name, r.Message, r.Target)
+		}
+	}
+}
+
 func TestNobodyIsToldToWaitForAStepThatKeepsFailing(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-90")).Kill("a").Begin()
 	fenced(b)

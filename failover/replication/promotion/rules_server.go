@@ -15,7 +15,7 @@ import (
 )
 
 func refusesUsers(s *selection, x *Candidate) *reason.Reason {
-	return cmp.Or(s.DescribeRefusedUsers(x.Addr), s.DescribeMissingTLS(x.Addr))
+	return cmp.Or(s.DescribeRefusedUsers(x.Addr), s.DescribeMissingTLS(x.Addr), s.DescribeWrongPassword(x.Addr))
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.
