@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// passwordVerdicts has true for each checksum of an account and a password that it refuses. A salted
-// hash takes milliseconds, so each test begins with the verdicts of the one before.
+// passwordVerdicts has true for each checksum of an account and a password that it refuses. A
+// salted hash takes milliseconds, so each test begins with the verdicts of the one before.
 type passwordVerdicts map[[sha256.Size]byte]bool
 
 // wrongPasswords returns the users whose password in the proxy no account of a server accepts. It

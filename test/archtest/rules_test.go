@@ -380,6 +380,7 @@ const pureImports = "bytes cmp encoding encoding/json errors fmt hash/fnv io ite
 // may use of them.
 var exceptions = []struct{ pkg, path, uses, why string }{
 	{"failover/model/topology", "net", "net.SplitHostPort net.JoinHostPort net.ParseIP", "addresses are parsed; no name is resolved and nothing dialled"},
+	{"mysql/sqltext", "sync", "sync.OnceValue", "a large expression is compiled at its first use"},
 }
 
 // impure is what the imports above offer and a pure package must not use: the
