@@ -203,6 +203,8 @@ func (s *Sampler[K, T]) store(key K, r *reading[T]) (Sample[T], bool) {
 	switch {
 	case errors.Is(next.Err, ErrNoResult) || s.servers[key] != srv || r.changes != srv.changes:
 		return last, false
+	case next.At.Before(last.At): // a reading that began later has ended first
+		return last, false
 	case next.Err != nil:
 		next.Value = last.Value
 		if last.Err != nil && last.BootID == next.BootID && srv.sampledAfter == r.changes {

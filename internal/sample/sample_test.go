@@ -111,3 +111,18 @@ func TestOutdateDiscardsARunningReadingAndMakesTheNextDue(t *testing.T) {
 		c.Wait()
 	})
 }
+
+func TestAnOlderReadingDoesNotReplaceANewerOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCounter()
+		ended := c.Refresh(t.Context(), "a", "", func(context.Context) (int, error) {
+			<-time.After(time.Minute)
+			return -1, nil
+		})
+		<-time.After(time.Second)
+		c.Take(t.Context(), "a", "", c.read)
+		if <-ended; c.Last("a").Value != 1 {
+			t.Errorf("the sample is %+v", c.Last("a"))
+		}
+	})
+}
