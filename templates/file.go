@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/internal/host"
 )
 
@@ -37,45 +38,31 @@ func (r *Runner) place(ctx context.Context, contents []byte) error {
 	if err == nil && bytes.Equal(old, contents) && r.modeHolds() {
 		return r.reloadIfDue(ctx, contents)
 	}
-	tmp, err := r.temporary(filepath.Dir(dest), contents)
+	draft, err := atomicfile.Prepare(dest, r.mode(), func(f *os.File) error {
+		if info, err := os.Stat(dest); err == nil {
+			_ = f.Chown(host.Owner(info)) // needs root; without root the file has the right owner already
+		}
+		_, err := f.Write(contents)
+		return err
+	})
 	if err != nil {
 		return failed(NotWritten, "cannot write a temporary file next to %s: %w; the old file was kept", dest, err)
 	}
-	defer os.Remove(tmp)
-	if err := r.check(ctx, tmp); err != nil {
+	defer draft.Discard()
+	if err := r.check(ctx, draft.Path); err != nil {
 		return err
 	}
 	r.switchAhead(ctx, Assignments(old), Assignments(contents))
 	if err := os.WriteFile(r.marker(), nil, 0o600); err != nil {
 		return failed(NotWritten, "cannot create the reload marker file: %w; the old file was kept", err)
 	}
-	if err := os.Rename(tmp, dest); err != nil {
+	if err := draft.Commit(); errors.As(err, new(*os.LinkError)) {
 		return failed(NotWritten, "%w; the old file was kept", err)
-	}
-	if err := syncDir(filepath.Dir(dest)); err != nil {
+	} else if err != nil {
 		return &failure{state: NotWritten, err: err}
 	}
 	r.unverified.until = time.Time{} // a new file must be loaded at once
 	return r.reloadIfDue(ctx, contents)
-}
-
-// temporary writes contents to a hidden file in the same directory, which can then replace the
-// file.
-func (r *Runner) temporary(dir string, contents []byte) (string, error) {
-	f, err := os.CreateTemp(dir, "."+filepath.Base(r.cfg.Destination)+".remora-*")
-	if err != nil {
-		return "", err
-	}
-	mode := r.mode()
-	if info, err := os.Stat(r.cfg.Destination); err == nil {
-		_ = f.Chown(host.Owner(info)) // needs root; without root the file has the right owner already
-	}
-	_, err = f.Write(contents)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		_ = os.Remove(f.Name())
-		return "", err
-	}
-	return f.Name(), nil
 }
 
 func (r *Runner) check(ctx context.Context, file string) error {
@@ -157,13 +144,4 @@ func (r *Runner) mode() fs.FileMode {
 func (r *Runner) modeHolds() bool {
 	info, err := os.Stat(r.cfg.Destination)
 	return err == nil && info.Mode().Perm() == r.mode()
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"os"
+	"path/filepath"
 )
 
 // Render renders one file once, or until ctx ends. A dry run checks the file and writes it to out.
@@ -30,8 +31,8 @@ func (r *Runner) renderDry(ctx context.Context, contents []byte) error {
 		return failed(NotWritten, "cannot write a temporary file for the check: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	tmp, err := r.temporary(dir, contents)
-	if err != nil {
+	tmp := filepath.Join(dir, filepath.Base(r.cfg.Destination))
+	if err := os.WriteFile(tmp, contents, defaultMode); err != nil {
 		return failed(NotWritten, "cannot write a temporary file for the check: %w", err)
 	}
 	if err := r.check(ctx, tmp); err != nil {

@@ -17,14 +17,18 @@ import (
 // Write replaces a file by what a function writes, with these permissions whatever the umask is.
 // After an error the old file is unchanged, unless synchronising the directory failed.
 func Write(name string, mode fs.FileMode, write func(io.Writer) error) error {
-	if err := replace(name, mode, true, write); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(name))
+	d, err := Prepare(name, mode, func(f *os.File) error {
+		w := bufio.NewWriter(f)
+		if err := write(w); err != nil {
+			return err
+		}
+		return w.Flush()
+	})
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.Sync(), dir.Close())
+	defer d.Discard()
+	return d.Commit()
 }
 
 // WriteJSON replaces a file by a document.
@@ -35,37 +39,61 @@ func WriteJSON(name string, mode fs.FileMode, document any) error {
 // WriteVolatileJSON does the same for a file that is useless after a crash of the machine, so it
 // does not wait for the disk.
 func WriteVolatileJSON(name string, mode fs.FileMode, document any) error {
-	return replace(name, mode, false, func(w io.Writer) error { return json.NewEncoder(w).Encode(document) })
-}
-
-func replace(name string, mode fs.FileMode, durable bool, write func(io.Writer) error) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
+	d, err := prepare(name, mode, false, func(f *os.File) error { return json.NewEncoder(f).Encode(document) })
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			_ = f.Close()
-			_ = os.Remove(f.Name())
-		}
-	}()
-	w := bufio.NewWriter(f)
-	if err := write(w); err != nil {
-		return err
-	}
-	if err := errors.Join(w.Flush(), f.Chmod(mode)); err != nil {
-		return err
-	}
-	if durable {
-		if err := f.Sync(); err != nil {
-			return err
-		}
-	}
-	if err := f.Close(); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	defer d.Discard()
+	return os.Rename(d.Path, name)
 }
+
+// Draft is a hidden file with the complete new content of another one.
+type Draft struct {
+	Path   string
+	target string
+}
+
+// Prepare is the first half of [Write], for a caller that examines the file before it is used.
+func Prepare(name string, mode fs.FileMode, write func(*os.File) error) (Draft, error) {
+	return prepare(name, mode, true, write)
+}
+
+// DraftPrefix returns how the drafts of a file begin. A crash can leave one behind.
+func DraftPrefix(name string) string { return "." + filepath.Base(name) + "." }
+
+func prepare(name string, mode fs.FileMode, durable bool, write func(*os.File) error) (Draft, error) {
+	f, err := os.CreateTemp(filepath.Dir(name), DraftPrefix(name)+"*")
+	if err != nil {
+		return Draft{}, err
+	}
+	d := Draft{Path: f.Name(), target: name}
+	if err = write(f); err == nil {
+		err = f.Chmod(mode)
+	}
+	if err == nil && durable {
+		err = f.Sync()
+	}
+	if closeErr := f.Close(); err != nil || closeErr != nil {
+		d.Discard()
+		return Draft{}, cmp.Or(err, closeErr)
+	}
+	return d, nil
+}
+
+// Commit replaces the file, and synchronises its directory.
+func (d Draft) Commit() error {
+	if err := os.Rename(d.Path, d.target); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(d.target))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// Discard deletes the draft, unless it has replaced the file.
+func (d Draft) Discard() { _ = os.Remove(d.Path) }
 
 // maxSize limits what Read returns, in bytes.
 const maxSize = 256 << 20

@@ -8,12 +8,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"github.com/remora-ha/remora/internal/atomicfile"
 )
 
 const (
@@ -228,7 +231,7 @@ func checkEmpty(dir string) error {
 		return fmt.Errorf("cannot initialize %s: %w", dir, err)
 	}
 	for _, e := range entries {
-		if e.Name() != identityFile+".new" && e.Name() != "lost+found" {
+		if !strings.HasPrefix(e.Name(), atomicfile.DraftPrefix(identityFile)) && e.Name() != "lost+found" {
 			return fmt.Errorf("cannot initialize %s: %w (it has no %s file but already contains %s); check "+
 				"that data_dir is the right directory", dir, ErrForeignDir,
 				identityFile, e.Name())
@@ -239,25 +242,8 @@ func checkEmpty(dir string) error {
 
 func writeIdentity(dir string, id identity) error {
 	path := filepath.Join(dir, identityFile)
-	data, err := json.Marshal(id)
-	if err == nil {
-		err = writeSynced(path+".new", append(data, '\n'))
-	}
-	if err == nil {
-		err = os.Rename(path+".new", path)
-	}
-	if err != nil {
+	if err := atomicfile.WriteJSON(path, 0o600, id); err != nil {
 		return &FileError{Path: path, Err: err}
 	}
 	return nil
-}
-
-// writeSynced writes a file so that it survives a power failure.
-func writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -92,7 +92,7 @@ var rules = []rule{
 	{pkg: "internal/textfile", imports: "golang.org/x/text"},
 	{
 		pkg: "raft/consensus",
-		imports: "internal/async raft/ledger internal/metric github.com/hashicorp/go-hclog " +
+		imports: "internal/async internal/atomicfile raft/ledger internal/metric github.com/hashicorp/go-hclog " +
 			"github.com/hashicorp/raft github.com/hashicorp/raft-boltdb go.etcd.io/bbolt " +
 			"go.etcd.io/bbolt/errors",
 		tests: "api/event failover/model/topology github.com/hashicorp/go-msgpack",
@@ -157,7 +157,7 @@ var rules = []rule{
 	},
 	{
 		pkg: "templates",
-		imports: "internal/textfile internal/dial " +
+		imports: "internal/atomicfile internal/textfile internal/dial " +
 			"failover/model/phrase internal/async internal/consulhttp internal/hooks internal/host github.com/hashicorp/consul-template",
 		tests: "test/fakeserver test/lab",
 	},
