@@ -3,10 +3,8 @@ package repair
 import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/say"
-	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -71,13 +69,4 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 func hasNothingToRelax(c *assess.Cluster, s *assess.Server) bool {
 	t := c.LastTry(model.Step{Kind: model.RelaxSyncing, Target: s.Addr})
 	return s.MayLoseCommits && t != nil && t.Last.After(c.Preparation.Since)
-}
-
-// PlanFix returns the step for a fix of the doctor, or why it must not run now.
-func PlanFix(c *assess.Cluster, a topology.Addr, settings []model.Setting, restartsApplier bool) (model.Step, *model.Refusal) {
-	step := model.Step{Kind: model.SetVariables, Target: a, Settings: settings, Reason: say.FixRequested}
-	if restartsApplier {
-		step.Kind = model.ConfigureApplier
-	}
-	return guard.Check(c, step, guard.Consent{})
 }
