@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -90,8 +89,7 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 		if p.user == a.cfg.User || p.showsDefiner() || !slices.ContainsFunc(users, isPrivileged) {
 			continue
 		}
-		host, _, _ := net.SplitHostPort(p.host)
-		s := model.PrivilegedSession{User: strings.Clone(p.user), Host: strings.Clone(cmp.Or(host, p.host))}
+		s := model.PrivilegedSession{User: strings.Clone(p.user), Host: strings.Clone(withoutPort(p.host))}
 		n := slices.IndexFunc(list, func(o model.PrivilegedSession) bool { return o.User == s.User && o.Host == s.Host })
 		if n < 0 {
 			n, list = len(list), append(list, s)

@@ -63,8 +63,12 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		if writes || replication {
 			found.Setup = a.readSetup(ctx)
 		}
-		if inProxy := s.proxyPasswords(ctx); inProxy != nil {
+		inProxy := s.proxyPasswords(ctx)
+		if inProxy != nil {
 			found.WrongPasswords = s.wrongPasswords(ctx, a, inProxy)
+		}
+		if writes {
+			found.HasDirectClients = a.hasDirectClients(ctx, inProxy)
 		}
 		return nil
 	})

@@ -94,10 +94,14 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 
 // IsDead is the only definition of a dead server: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
-// no heartbeats. A server that only the sidecars cannot reach is not dead.
+// no heartbeats. A server that only the sidecars cannot reach is not dead. A primary that shuts down
+// can be dead before its replicas are disconnected, see [Cluster.IsShuttingDown].
 func (c *Cluster) IsDead(a topology.Addr) bool {
 	s := c.Server(a)
-	return s != nil && s.Reach == topology.Down && len(c.Receivers(a)) == 0
+	if s == nil || s.Reach != topology.Down {
+		return false
+	}
+	return len(c.Receivers(a)) == 0 || (s == c.Primary && c.mayLeaveDuringShutdown())
 }
 
 // Downtime is the current downtime of a server; nil without one.

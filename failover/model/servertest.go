@@ -46,6 +46,9 @@ type ServerTest struct {
 	TLSAccounts []string `json:"tls_accounts,omitempty"`
 	// WrongPasswords reach the decisions as a part of [topology.LoginFailures]. Nil: not compared.
 	WrongPasswords []topology.WrongPassword `json:"-"`
+	// HasDirectClients reports whether a writable MySQL server has sessions of applications from hosts
+	// without a voter. Nil: it was never read.
+	HasDirectClients *bool `json:"has_direct_clients,omitempty"`
 	// HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
 	// one.
 	HasOldAccounts bool `json:"has_old_accounts,omitempty"`

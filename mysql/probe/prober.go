@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
@@ -44,6 +45,8 @@ type Prober struct {
 	lastLag     topology.LagMemory
 	oversizedAt time.Time
 	loggedInAt  time.Time
+
+	isShuttingDown bool // see [topology.View.IsShuttingDown]
 }
 
 // deniedRetry is when a connection that may not read everything is replaced: the account may have
@@ -155,6 +158,8 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 	case v.Reach != topology.Unknown:
 		p.failures++
 	}
+	p.isShuttingDown = p.isShuttingDown && (v.IsPortClosed || v.Reach == topology.Unknown)
+	v.IsShuttingDown = p.isShuttingDown
 	v.Failures, v.State, v.StateAt = p.failures, p.state, p.stateAt
 	return v
 }
@@ -170,7 +175,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 	}
 	if s := p.session; s != nil {
 		if light {
-			err = s.Ping(ctx)
+			err = p.ping(ctx)
 		} else {
 			r, err = s.Read(ctx)
 		}
@@ -183,6 +188,7 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 		}
 		// The connection is broken, or the server is shutting down or killed the session. A new
 		// connection shows the reason.
+		p.isShuttingDown = client.ErrorNumber(err) == client.ShuttingDown
 	}
 	s, err := session.Dial(ctx, p.addr, p.cfg.Current())
 	if err != nil {
@@ -197,6 +203,16 @@ func (p *Prober) read(ctx context.Context, light bool) (r *dialect.Reading, err 
 	}
 	s.Identify(r.State.ID())
 	return r, nil
+}
+
+// ping sends a query to a MySQL primary. If that shuts down, it answers only one more request, and
+// its answer to a ping would not show the reason.
+func (p *Prober) ping(ctx context.Context) error {
+	if p.state == nil || p.state.Flavor == string(gtid.MariaDB) || !p.state.Writable() {
+		return p.session.Ping(ctx)
+	}
+	_, err := p.session.QueryOne(ctx, "SELECT 1")
+	return err
 }
 
 // drop closes the kept connection without telling the server.

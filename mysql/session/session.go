@@ -133,7 +133,7 @@ func (s *Session) KeepAnswers(queries []string, results []sqltext.Result) {
 func (s *Session) Parse(ctx context.Context, b *Batch, queries []string, results []sqltext.Result,
 	err error) (*dialect.Reading, error) {
 	switch want := len(b.parts) + len(queries); {
-	case err != nil && client.ErrorNumber(err) == 0:
+	case err != nil && (client.ErrorNumber(err) == 0 || client.ErrorNumber(err) == client.ShuttingDown):
 		return nil, err
 	case (err == nil && len(results) != want) || len(results) > want:
 		return nil, fmt.Errorf("%w: expected %d result sets but received %d", sqltext.ErrMalformed, want, len(results))

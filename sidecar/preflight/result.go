@@ -33,6 +33,7 @@ func merge(before, now result) result {
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
+	now.HasDirectClients = cmp.Or(now.HasDirectClients, before.HasDirectClients)
 	if now.WrongPasswords == nil {
 		now.WrongPasswords = before.WrongPasswords
 	}

@@ -269,5 +269,6 @@ func merged[V any](before, changed map[string]V) map[string]V {
 }
 
 func hasSameError(a, b *topology.View) bool {
-	return a.Error == b.Error && a.Errno == b.Errno && a.Cause == b.Cause && a.AcceptsLogin == b.AcceptsLogin
+	hasSameSigns := a.AcceptsLogin == b.AcceptsLogin && a.IsShuttingDown == b.IsShuttingDown
+	return a.Error == b.Error && a.Errno == b.Errno && a.Cause == b.Cause && hasSameSigns
 }

@@ -42,7 +42,7 @@ func (a acts) Hold(ctx context.Context, addr topology.Addr, _ time.Time) error {
 		return err
 	}
 	w.mu.Lock()
-	up := s.up
+	up := s.accepts()
 	s.holder = a.p
 	w.mu.Unlock()
 	if !up {
@@ -161,7 +161,7 @@ func (a acts) announce(ctx context.Context, s *server, step model.Step) error {
 // act executes a step on a server that can answer.
 func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	s.w.mu.Lock()
-	up, fault := s.up, s.fault
+	up, fault := s.accepts(), s.fault
 	s.w.mu.Unlock()
 	do := serverActs[step.Kind]
 	switch {

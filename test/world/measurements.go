@@ -101,7 +101,7 @@ func (m measurements) reach(ctx context.Context, a topology.Addr) (*server, erro
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case !s.up:
+	case !s.accepts():
 		return nil, errRefused
 	case s.fault == refusesLogins:
 		return nil, errTooManyConnections
@@ -145,6 +145,7 @@ func (m measurements) Login(ctx context.Context, a topology.Addr, _ bool) model.
 	if err == nil {
 		err = m.query(ctx, a, func(s *server) {
 			found.Preflight.At, found.Databases = found.At, []string{"shop"}
+			found.HasDirectClients = new(false)
 			if s.lock != nil {
 				found.Write, found.IsLocked = "a global read lock is blocking writes", true
 			}

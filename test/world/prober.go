@@ -21,6 +21,8 @@ type prober struct {
 	life    context.Context // ends with Close
 	end     context.CancelFunc
 
+	isShuttingDown bool
+
 	failures int
 	state    *topology.State
 	stateAt  time.Time
@@ -70,6 +72,7 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	case reach != topology.Unknown:
 		x.failures++
 	}
+	v.IsShuttingDown = x.isShuttingDown && v.IsPortClosed
 	v.Failures, v.State, v.StateAt = x.failures, x.state, x.stateAt
 	return v
 }
@@ -103,7 +106,8 @@ func (x *prober) read(ctx context.Context, light bool) (*topology.State, topolog
 	}
 	w.mu.Lock()
 	var st *topology.State
-	up, fault := s.up, s.fault
+	up, fault := s.accepts(), s.fault
+	x.isShuttingDown = !up && (x.isShuttingDown || (s.isClosing && s.probers[x]))
 	light = light && up && s.probers[x] && fault != answersNonsense
 	if up && fault == "" && !light {
 		st = s.state()

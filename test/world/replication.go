@@ -35,6 +35,7 @@ func (s *server) stopIO() {
 	s.io = topology.ThreadNo
 	if src := s.w.server(s.source); src != nil {
 		delete(src.attached, s.addr)
+		src.confirmWithoutReplicas()
 	}
 }
 
@@ -69,7 +70,7 @@ func (s *server) attach(ctx context.Context, src *server) (at, born int, ok bool
 	switch {
 	case ctx.Err() != nil:
 		return 0, 0, false
-	case there != nil || !src.up || src.suffers(ChangeAddress):
+	case there != nil || !src.accepts() || src.suffers(ChangeAddress):
 		s.io, s.ioError = topology.ThreadConnecting, "2003: cannot connect to "+string(src.addr)
 		return 0, 0, false
 	case s.isOutdated && s.followsUpstream():

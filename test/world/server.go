@@ -51,6 +51,12 @@ type server struct {
 	syncing
 	isOutdated bool // the other site has purged the logs that it needs
 
+	isClosing bool // it shuts down, and still serves its replicas
+	// holdsCommits keeps the next commit of a client, heldWrite, from the binary log until the server
+	// has no replicas.
+	holdsCommits bool
+	heldWrite    int
+
 	up         bool
 	born       int // counts starts: connections from before a restart are broken
 	started    time.Time
@@ -185,7 +191,7 @@ var (
 func (s *server) write(id int) (before int, err error) {
 	s.w.mu.Lock()
 	born := s.born
-	up, ro, crowded := s.up, s.readOnly, !s.crowded.IsZero()
+	up, ro, crowded := s.accepts(), s.readOnly, !s.crowded.IsZero()
 	s.w.mu.Unlock()
 	switch {
 	case !up:
@@ -201,6 +207,7 @@ func (s *server) write(id int) (before int, err error) {
 		return 0, errLost
 	}
 	defer func() { <-s.row }()
+	s.holdCommit(id)
 	return s.commit(born, &txn{write: id})
 }
 
@@ -231,6 +238,7 @@ func (s *server) commit(born int, t *txn) (before int, err error) {
 		time.AfterFunc(syncDelay, func() { s.sync(born, t) })
 	}
 	s.append(t)
+	s.confirmWithoutReplicas()
 	s.w.mu.Unlock()
 	if !waits {
 		return before, nil

@@ -194,6 +194,9 @@ func deadPrimary(c *assess.Cluster) []hit {
 	if c.Primary.AcceptsLogins() {
 		h.title, failure = "Primary SUBJECT does not answer queries", "counts as failed: "+c.WhyUnreadable(c.PrimaryAddr)
 	}
+	if c.IsShuttingDown() && len(c.Receivers(c.PrimaryAddr)) > 0 {
+		failure, rest = "is shutting down", "its replicas have received its whole binary log"
+	}
 	h.sentence = fmt.Sprintf("primary %s %s, and %s%s", c.PrimaryAddr, failure, rest, c.ForeignSourcesNote())
 	return []hit{withEvidence(c, h,
 		variant{"DeadCoMaster", isRing && t.valid == t.all}, variant{"DeadCoMasterAndSomeReplicas", isRing},

@@ -36,6 +36,9 @@ type View struct {
 	Cause CauseKind `json:"cause,omitempty"`
 	// AcceptsLogin is true if the probe has logged in, and only its query has timed out.
 	AcceptsLogin bool `json:"accepts_login,omitempty"`
+	// IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
+	// each connection since.
+	IsShuttingDown bool `json:"is_shutting_down,omitempty"`
 	// Errno is the number of the error, if the server returned one.
 	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`

@@ -1,12 +1,14 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -215,6 +217,12 @@ func countAttached(p *Planner) (attached, acking int) {
 // failover plans the change from a primary that is dead, or that an operator gives up. No server
 // is promoted before every proxy has closed the old writer, or the durability fence holds.
 func (p *Planner) failover() {
+	if nodes := p.ProxiesExposedToShutdown(); len(nodes) > 0 && !p.IsPastPointOfNoReturn() {
+		p.target = p.In.To
+		p.add(model.Step{Kind: model.FenceProxies, Mode: topology.Fenced, Reason: fmt.Sprintf("%s is shutting down, and "+
+			"would confirm waiting commits to the clients on %s if its replicas left", p.In.From, phrase.List(nodes))})
+		return
+	}
 	proxyWait := p.fence()
 	q := promotion.CurrentRequest(p.Cluster)
 	q.Kind = model.KindFailover
