@@ -94,8 +94,8 @@ func (c *Cluster) Receivers(source topology.Addr) []*Server {
 
 // IsDead is the only definition of a dead server: a majority of all sidecars cannot reach it, none
 // can, and no replica still receives from it. So a frozen server is dead once its replicas receive
-// no heartbeats. A server that only the sidecars cannot reach is not dead. A primary that shuts down
-// can be dead before its replicas are disconnected, see [Cluster.IsShuttingDown].
+// no heartbeats. A server that only the sidecars cannot reach is not dead. A primary that shuts
+// down can be dead before its replicas are disconnected, see [Cluster.IsShuttingDown].
 func (c *Cluster) IsDead(a topology.Addr) bool {
 	s := c.Server(a)
 	if s == nil || s.Reach != topology.Down {

@@ -6434,6 +6434,11 @@ export interface components {
             /** @description TLSAccounts are those users who can log in only with TLS. */
             tls_accounts?: string[];
             /**
+             * @description HasDirectClients reports whether a writable MySQL server has sessions of applications from hosts
+             *     without a voter. Nil: it was never read.
+             */
+            has_direct_clients?: boolean;
+            /**
              * @description HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
              *     one.
              */
@@ -7886,6 +7891,11 @@ export interface components {
             cause?: string;
             /** @description AcceptsLogin is true if the probe has logged in, and only its query has timed out. */
             accepts_login?: boolean;
+            /**
+             * @description IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
+             *     each connection since.
+             */
+            is_shutting_down?: boolean;
             /** @description Errno is the number of the error, if the server returned one. */
             errno?: number;
             /** @description Took is how long it ran. */
