@@ -4,6 +4,29 @@
 // A step may destroy only what exists elsewhere, or what the server rolls back. It may change a
 // setting of a person only if writes depend on that, or if an operator asks for it. The guard never
 // refuses a fence, except on a member of a group, where it refuses every step.
+//
+// # Effects
+//
+// Each step declares its effects in the table of failover/model/step_kinds.go: what it destroys,
+// and which settings of a person it changes. guard.Check has one rule for each kind of effect. It
+// refuses the step, or returns it with its effects in words and with limits for the adapter. The
+// executor runs no step that the guard has not checked, and a dry run prints the same effects.
+//
+// An operator can accept a named loss. Also:
+//
+//   - If a step changes a person's setting, the record of the server keeps the old value
+//     (Record.Undo), a finding reports it, and a repair restores it.
+//   - While clients can write, a step ends a session only if the server shows that it blocks this
+//     step.
+//   - Only guard.MakeWritable builds the step that makes a primary writable. A table in
+//     failover/guard/writable.go says which conditions apply to a promotion, a reopening, a repair,
+//     a command and a site switch.
+//
+// The guard sees all channels as the server reports them, including that from an upstream. A test
+// in mysql follows the calls of each step, and fails if one can reach a statement that deletes a
+// log or data without declaring it. A check belongs to its step: a takeover asks the guard again
+// before it removes the channel, a rejoin is planned again after it has saved transactions, and a
+// clone is checked again after the leader has compared the tables.
 package guard
 
 import (

@@ -16,4 +16,20 @@
 //
 // All of them are pure: no I/O, no goroutine, no clock. So the same case always gives the same
 // result. Their tests share a builder for cases, and are in package decision.
+//
+// # Waived rules and the guarantee
+//
+// An intent stores the rules that its command has listed, and a guarantee
+// (failover/model/guarantee.go). A decision asks for the one rule that concerns it, never whether
+// the recovery is forced. The guarantee starts as Cluster.Guarantee, which the readiness and the
+// dry run also use. The ledger can only weaken it: when a rule that protects data is waived, and
+// when the route is committed. The record, the notices and the alerts take the loss from it.
+//
+// # Temporary changes
+//
+// A leader can die between any two statements. So the adapter announces a temporary change
+// (model.Change), and the leader commits it before the statement is sent. The values come from the
+// adapter's own reading, never from that of the plan. Each server has one list of such changes,
+// Record.Undo, with their earlier values (failover/model/undo.go). A repair undoes them, and
+// Cluster.isUndone says when one has ended by itself.
 package model

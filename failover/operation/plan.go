@@ -5,6 +5,17 @@
 // from that record and the assessment. [After] applies the result of an action, and [Control] an
 // operator's pause, resume or cancel. No function keeps any state, so a new leader continues where
 // the last one stopped.
+//
+// An operation has one phase for each server. One goroutine of the leader for each operation
+// commits the new phase, and then does its work (sidecar/leader/operations.go):
+//
+//   - A new leader continues from the record. If it finds a phase whose work the old leader had
+//     begun, the result is unknown: it repeats MySQL's CLONE, but never a user's command.
+//   - Each change names the version of the record that it replaces. So a pause, a cancellation or a
+//     recovery in between makes the leader decide again.
+//   - An operation never holds the turn of the control loop, so it cannot delay a failover.
+//   - A drain is a downtime without an end. After it, the usual rules decide about reads and
+//     semi-sync.
 package operation
 
 import (

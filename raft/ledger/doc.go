@@ -19,4 +19,11 @@
 //
 // A [State] is copied on write. [State.Clone] is cheap, and later commands never change data that a
 // clone contains. So a reader can keep a clone for any time.
+//
+// # Old formats
+//
+// Old formats are migrated when a log entry or a snapshot is decoded (raft/ledger/legacy.go). Files
+// are never rewritten. A node stops at an entry that it cannot decode, and then answers no user.
+// The leader commits a command without the parts of each ledger.Feature that the fleet's format
+// lacks.
 package ledger

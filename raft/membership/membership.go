@@ -6,6 +6,13 @@
 // hashicorp/raft-autopilot.
 //
 // The package is pure: no I/O, no goroutine, no clock.
+//
+// A member has a random ID that is stored with its log. So a node with an empty disk is always a
+// new member, and cannot vote twice in one term. A node without a leader greets all nodes that it
+// knows: that is how it joins, reports a new address, or learns of its removal.
+//
+// Agents run the same lease and proxy components as voters. They get their routes from the leader
+// instead of Raft.
 package membership
 
 import (

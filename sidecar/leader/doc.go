@@ -41,4 +41,38 @@
 // None of these statements can cause writes to two primaries. An acknowledged write can be lost in
 // only one case: semi-sync was switched off too late, the switchover was rolled back, and the
 // primary is lost before the new leader reads it.
+//
+// # Steps and slow readings
+//
+// One runner runs all steps, and keeps one record of their attempts (sidecar/leader/runner). The
+// steps of a recovery start at once, and cancel all others except saves, clones and an operator's
+// revert. A command waits for the short steps on its server. After any other conflict, a step is
+// planned again.
+//
+// Repairs run beside the loop. They never open a server except the primary of the route. A clone
+// becomes a long operation.
+//
+// One sampler schedules the slow readings (internal/sample): tests of logins, scheduled events,
+// process lists, the queries of a policy, the names in the proxies, and the upstream. No cycle
+// waits for them. Only the rows of the heartbeats are read in step with their writes. The doctor
+// uses the samples of logins, and reads the settings when it is asked.
+//
+// # Holds
+//
+// Throttling lets a slow target catch up before the pause. The leader asks each proxy for a short
+// hold (sidecar/leader/catchup.go). A hold is no route: it is never stored, and its sidecar ends it
+// by applying the present route (sidecar/proxy/hold.go). The attempts before a pause are holds too
+// (sidecar/leader/recovery/attempts.go). They prove nothing, so the plan waits for the transactions
+// again under the stored pause.
+//
+// # Handover
+//
+// A leader that gets the reports of no majority for one lease transfers the leadership, even if
+// Raft still works (sidecar/leader/handover.go).
+//
+// # Large fleets
+//
+// The leader looks less often at clusters in which nothing happens. No server is dead before every
+// reachable sidecar has tried it. When many clusters fail at once, their Raft commits and their
+// loads of ProxySQL are grouped.
 package leader

@@ -15,4 +15,24 @@
 //
 // Without a leader, the [Keeper] lets the database servers confirm the route of each cluster. Each
 // confirmation is a lease for that route. [topology.Route.Contradiction] says why this is safe.
+//
+// # Confirmation by the servers
+//
+// Each route lists the primary and the replicas that a failover may change. A dead replica is
+// removed from the list, but only while all sidecars report. A voter logs in to these servers when
+// a quarter of its lease is over. After half of the lease, it reads them. The primary confirms the
+// route if it is writable. A replica does if it is read-only and replicates from the primary,
+// directly or through others that confirm. If these are a majority of the list and include the
+// primary, the lease lasts for lease.ttl from the start of that reading. The route is on disk, so
+// this also works after a restart. `remora watchdog` does the same while the sidecar is dead or
+// hangs.
+//
+// Otherwise the lease ends. The sidecar sets the writer to OFFLINE_SOFT at once, and to
+// OFFLINE_HARD after half of lease.fence_time, or a quarter with proxysql.fencing
+// (sidecar/proxy/fence.go). If ProxySQL does not answer, proxysql.fencing can block its clients.
+//
+// A voter or an agent that cannot store a route does not acknowledge it, even if it has fenced its
+// proxy. Each sidecar tests its disk every second (sidecar/disk.go), and reports a failure. During
+// a recovery the leader renews no lease of such a node, and treats it as silent with its stored
+// route.
 package lease
