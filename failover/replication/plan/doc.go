@@ -89,7 +89,7 @@
 //   - Proxies that report, while the durability fence holds. Limit: 500 ms. It continues without
 //     them.
 //   - A proxy whose sidecar is silent, or cannot store the route. Limit: its lease, then lease.ttl
-//     + lease.fence_time. It continues.
+//     plus lease.fence_time. It continues.
 //   - Such a proxy, if too few replicas can leave the old primary. Limit: none. Start the sidecar,
 //     or run `remora node confirm-fenced`.
 //   - A ProxySQL that its sidecar cannot change. Limit: none. The durability fence,
