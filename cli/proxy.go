@@ -223,7 +223,7 @@ func leadersObjection(s *api.Status, o *topology.Override) *reason.Reason {
 			"primary: %s)", s.Leader, orNobody(c.Primary))
 	case o.Mode != topology.Fenced && !c.Observed && c.Paused == nil:
 		return reason.Newf("the leader %s can still start a failover, but would not be able to fence this proxy. "+
-			"Start the sidecar on this host, or run `remora pause %s` first", s.Leader, c.Name)
+			"Start the sidecar on this host, or run `remora pause %s --reason maintenance` first", s.Leader, c.Name)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (o overrides) describe(c *assess.Cluster, step model.Step) string {
 	case model.SetWritable:
 		if known.wasWritable {
 			return fmt.Sprintf("Primary %s was set read-only, and Remora has made it writable again. To keep it read-only, "+
-				"run `remora pause %s` first.", s.Addr, cluster)
+				"run `remora pause %s --reason maintenance` first.", s.Addr, cluster)
 		}
 	case model.StartReplica:
 		if known.replicated && s.Channel().IsStoppedManually() && !s.IsInterrupted(s.Channel()) {
@@ -86,7 +86,7 @@ func (o overrides) describe(c *assess.Cluster, step model.Step) string {
 		mayHaveDegraded := s == c.Primary && c.Policy.SemiSync.Blocked == policy.BlockedDegrade
 		if known.hadSemiSync && !hasSemiSync(c, s) && !mayHaveDegraded {
 			return fmt.Sprintf("Semi-sync was disabled on %s, and Remora has enabled it again, as the policy requires. To "+
-				"keep it off, run `remora pause %s` first.", s.Addr, cluster)
+				"keep it off, run `remora pause %s --reason maintenance` first.", s.Addr, cluster)
 		}
 	case model.Detach:
 		if c.RingPartner() != nil && !c.HasSourceAgain() {

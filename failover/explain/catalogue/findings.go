@@ -138,8 +138,8 @@ var findings = []Subject{
 		Meaning: "The primary closed its binary log after an error and still accepts writes. Replicas do not " +
 			"receive these writes, and a failover would lose them.",
 		Remedy: "Find the error in the primary's error log and fix its cause, such as a full disk or too many open " +
-			"files. Run `remora pause` to prevent a failover. Then restart the primary, run `remora resume`, and " +
-			"clone each replica from the primary. See docs/on-call/replication.md#missing-rows.",
+			"files. Run `remora pause --reason restart` to prevent a failover. Then restart the primary, " +
+			"run `remora resume`, and clone each replica from the primary. See docs/on-call/replication.md#missing-rows.",
 	},
 	{
 		Finding: "PrimaryLostTransactions",
