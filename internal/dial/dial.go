@@ -62,24 +62,34 @@ type lookup struct {
 }
 
 func (r *resolver) dial(ctx context.Context, d *net.Dialer, address string) (conn net.Conn, err error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || net.ParseIP(host) != nil {
-		return d.DialContext(ctx, "tcp", address)
-	}
-	ips, err := r.resolve(ctx, host)
-	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
-	}
-	for n, ip := range ips {
+	_, peers, err := r.peersOf(ctx, address)
+	for n, peer := range peers {
 		one := *d
-		if end, ok := ctx.Deadline(); ok && n < len(ips)-1 { // leave time for the other addresses
-			one.Timeout = time.Until(end) / time.Duration(len(ips)-n)
+		if end, ok := ctx.Deadline(); ok && n < len(peers)-1 { // leave time for the other addresses
+			one.Timeout = time.Until(end) / time.Duration(len(peers)-n)
 		}
-		if conn, err = one.DialContext(ctx, "tcp", net.JoinHostPort(ip, port)); err == nil {
+		if conn, err = one.DialContext(ctx, "tcp", peer); err == nil {
 			break
 		}
 	}
 	return conn, err
+}
+
+// peersOf returns the name in "host:port", and "ip:port" for each of its addresses. An address
+// without a name is its own peer.
+func (r *resolver) peersOf(ctx context.Context, address string) (name string, peers []string, _ error) {
+	host, port, err := net.SplitHostPort(address)
+	if isName := err == nil && host != "" && net.ParseIP(host) == nil; !isName {
+		return "", []string{address}, nil
+	}
+	ips, err := r.resolve(ctx, host)
+	if err != nil {
+		return host, nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	for _, ip := range ips {
+		peers = append(peers, net.JoinHostPort(ip, port))
+	}
+	return host, peers, nil
 }
 
 func (r *resolver) answersOf(host string) *answers {

@@ -81,15 +81,14 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (r *resolver) follow(ctx context.Context, d *net.Dialer, address string) (conn net.Conn, err error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" || net.ParseIP(host) != nil {
+	host, peers, err := r.peersOf(ctx, address)
+	switch {
+	case err != nil:
+		return nil, err
+	case host == "":
 		return d.DialContext(ctx, "tcp", address)
 	}
-	ips, err := r.resolve(ctx, host)
-	if err != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
-	}
-	peers := r.answersOf(host).inOrder(ips, port)
+	r.answersOf(host).sort(peers)
 	one := *d
 	if end, ok := ctx.Deadline(); ok && (one.Timeout == 0 || time.Until(end) < one.Timeout) {
 		one.Timeout = time.Until(end)
@@ -112,15 +111,11 @@ func (r *resolver) follow(ctx context.Context, d *net.Dialer, address string) (c
 	return nil, err
 }
 
-// inOrder returns "ip:port" for each address. The one that has failed most recently is the last.
-func (a *answers) inOrder(ips []string, port string) (peers []string) {
-	for _, ip := range ips {
-		peers = append(peers, net.JoinHostPort(ip, port))
-	}
+// sort moves the peers that have failed to the end, the most recent one last.
+func (a *answers) sort(peers []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	slices.SortStableFunc(peers, func(x, y string) int { return a.avoided[x].Compare(a.avoided[y]) })
-	return peers
 }
 
 // avoid records that "ip:port" has failed as the peer for "host:port".
