@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -21,7 +20,7 @@ var setupChecks = []Check{
 	{Name: "proxy_users_differ", look: differences(missingUser, otherPassword, saltedPassword, otherSettings)},
 	{Name: "proxy_rules_differ", look: differences(otherRule)},
 	{Name: "proxy_not_compared", look: notCompared},
-	{Name: "proxy_writes", look: misroutedWrites},
+	{Name: "proxy_writes", look: misrouted},
 	{
 		Name: "reader_weights",
 		look: func(f *Facts, found *hits) {
@@ -97,47 +96,6 @@ func notCompared(f *Facts, found *hits) {
 	for _, sentence := range sentences[:min(len(sentences), maxSetupFindings)] {
 		found.at("", proxiesOf(nodes[sentence]))(diagnostics.Hint, "Compare them by hand, or correct the cause.", "on %s, %s",
 			someNodes(nodes[sentence]), sentence)
-	}
-}
-
-// misroutedWrites reports the users whose writes go to a reader hostgroup, or to no server. For
-// voters, proxy_users reports a wrong default hostgroup.
-func misroutedWrites(f *Facts, found *hits) {
-	type problem struct{ cluster, sentence string }
-	var list []problem
-	nodes, readers, writers := map[problem][]string{}, map[int]string{}, map[int]bool{}
-	for name, hg := range f.Hostgroups {
-		readers[hg.Reader], writers[hg.Writer] = name, true
-	}
-	for _, p := range f.Setups {
-		if p.Setup == nil {
-			continue
-		}
-		for _, u := range p.Users {
-			w := u.Writes
-			if w == nil || writers[w.Group] || (w.Rule == nil && !p.IsAgent) {
-				continue
-			}
-			x, by := problem{cluster: readers[w.Group]}, "its default_hostgroup"
-			isWrong := f.has(x.cluster) || (x.cluster == "" && w.IsEmpty)
-			if !isWrong || matchesAny(p.Declared.ReadOnlyUsers, u.Name) {
-				continue
-			}
-			if w.Rule != nil {
-				by = fmt.Sprintf("query rule %d", *w.Rule)
-			}
-			x.sentence = fmt.Sprintf("the writes of user %s cannot reach the primary: %s sends INSERT, UPDATE and DELETE "+
-				"to hostgroup %d, which has %s", u.Name, by, w.Group, cmp.Or(phrase.When(x.cluster == "", "no servers"), "the readers"))
-			if nodes[x] == nil {
-				list = append(list, x)
-			}
-			nodes[x] = append(nodes[x], p.Node)
-		}
-	}
-	for _, x := range list[:min(len(list), maxSetupFindings)] {
-		found.at(x.cluster, proxiesOf(nodes[x]))(diagnostics.Warning, "Send only reads there, for example with "+
-			"match_digest = '^SELECT'. If this user never writes, list it in proxysql.compare.read_only_users.", "%s%s", x.sentence,
-			phrase.When(len(nodes[x]) > 1, " (on %s)", someNodes(nodes[x])))
 	}
 }
 

@@ -32,6 +32,13 @@ func onThird(change func(*NodeSetup)) func(*Facts) {
 	}
 }
 
+const insert = Reads << 1
+
+// sends sets the destinations of the user app.
+func sends(to ...Destination) func(*NodeSetup) {
+	return func(p *NodeSetup) { p.Users[0].Destinations = to }
+}
+
 var setupSicknesses = []sick{
 	{"proxy_users_differ", diagnostics.Warning, "web's proxy", "user app is missing on web, but exists on n1 and n2", "",
 		onThird(func(p *NodeSetup) { p.Users = p.Users[1:] })},
@@ -45,10 +52,16 @@ var setupSicknesses = []sick{
 		onThird(func(p *NodeSetup) { p.Setup, p.Error = nil, "gone" })},
 	{"proxy_not_compared", diagnostics.Hint, "web's proxy", "the passwords were not compared", "",
 		onThird(func(p *NodeSetup) { p.Users[0].Password = "" })},
-	{"proxy_writes", diagnostics.Warning, "web's proxy", "query rule 1 sends INSERT, UPDATE and DELETE to hostgroup 20", "",
-		onThird(func(p *NodeSetup) { p.Users[0].Writes = &Destination{Group: 20, Rule: new(1)} })},
+	{"proxy_writes", diagnostics.Warning, "web's proxy", "query rule 1 sends INSERT statements to hostgroup 20", "",
+		onThird(sends(Destination{Verbs: Reads | insert, Group: 20, Rule: new(1)}))},
+	{"proxy_writes", diagnostics.Warning, "web's proxy", "sends some INSERT statements to hostgroup 20", "",
+		onThird(sends(Destination{Verbs: insert, Group: 20, Rule: new(1), IsSpecific: true}))},
 	{"proxy_writes", diagnostics.Warning, "web's proxy", "hostgroup 7, which has no servers", "",
-		onThird(func(p *NodeSetup) { p.Users[0].Writes = &Destination{Group: 7, IsEmpty: true} })},
+		onThird(sends(Destination{Verbs: insert, Group: 7, IsEmpty: true}))},
+	{"proxy_writes", diagnostics.Warning, "web's proxy", "sends SELECT statements to hostgroup 40 of cluster shop", "",
+		onThird(sends(Destination{Verbs: Reads, Group: 40, Rule: new(2), NamesUser: true}, Destination{Verbs: insert, Group: 10}))},
+	{"proxy_writes", diagnostics.Warning, "web's proxy", "SELECT and INSERT statements to hostgroup 30 of cluster shop", "",
+		onThird(sends(Destination{Verbs: Reads | insert, Group: 30, Rule: new(2)}))},
 	{"reader_weights", diagnostics.Warning, "b:3306", "has the reader weight 1 on n1", "", func(f *Facts) {
 		f.Clusters[0].LowWeights = []model.LowWeight{{Server: "b:3306", Weight: 1,
 			Other: "c:3306", OtherWeight: 9, Nodes: []string{"n1"}}}
@@ -68,7 +81,15 @@ func TestIntendedDifferencesAreNoFindings(t *testing.T) {
 			p.Rules[0].Sum, p.Declared = "t", Declared{LocalUsers: []string{"app*"}, LocalRules: []int{0, 1}}
 		},
 		"a user that only reads": func(p *NodeSetup) {
-			p.Users[0].Writes, p.Declared.ReadOnlyUsers = &Destination{Group: 20, Rule: new(1)}, []string{"app"}
+			sends(Destination{Verbs: Reads | insert, Group: 20, Rule: new(1)})(p)
+			p.Declared.ReadOnlyUsers = []string{"app"}
+		},
+		"a split of reads":             sends(Destination{Verbs: Reads, Group: 20, Rule: new(1)}, Destination{Verbs: insert, Group: 10}),
+		"a table in another cluster":   sends(Destination{Verbs: insert, Group: 30, Rule: new(2), IsSpecific: true}),
+		"own rules to another cluster": sends(Destination{Verbs: Reads | insert, Group: 30, Rule: new(2), NamesUser: true}),
+		"a declared rule": func(p *NodeSetup) {
+			sends(Destination{Verbs: Reads, Group: 40, Rule: new(2)})(p)
+			p.Declared.LocalRules = []int{2}
 		},
 	} {
 		f := well()

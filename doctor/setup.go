@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
+
+	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 // These limit a [Setup]. A larger one is not compared.
@@ -59,19 +61,44 @@ type SetupUser struct {
 	IsSalted bool `json:"is_salted,omitempty"`
 	// Options is a fingerprint of the columns in [UserOptions].
 	Options string `json:"options"`
-	// Writes is where its writes certainly go; nil if that depends on the statement or the session.
-	Writes *Destination `json:"writes,omitempty"`
+	// Destinations are where its statements certainly go. Those that depend on the session are missing.
+	Destinations []Destination `json:"to,omitempty"`
 }
 
 // UserOptions are the other columns of mysql_users that must be equal. A limit of connections
 // depends on the host.
 var UserOptions = []string{"default_schema", "schema_locked", "transaction_persistent", "fast_forward", "use_ssl"}
 
-// Destination is the hostgroup that gets a statement.
+// Verbs are the first words of the statements that are followed through the rules. All but the
+// first one need the primary.
+var Verbs = []string{"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "CREATE", "ALTER", "DROP", "TRUNCATE"}
+
+// VerbSet has one bit for each of the [Verbs].
+type VerbSet uint
+
+// Reads is the set that has only SELECT.
+const Reads VerbSet = 1
+
+func (s VerbSet) String() string {
+	var words []string
+	for n, verb := range Verbs {
+		if s&(1<<n) != 0 {
+			words = append(words, verb)
+		}
+	}
+	return phrase.List(words)
+}
+
+// Destination is the hostgroup that gets some statements of a user.
 type Destination struct {
-	Group int `json:"group"`
+	Verbs VerbSet `json:"verbs"`
+	Group int     `json:"group"`
 	// Rule is the query rule that chooses it; nil: it is the default of the user.
 	Rule *int `json:"rule,omitempty"`
+	// NamesUser is true if that rule is only for this user.
+	NamesUser bool `json:"names_user,omitempty"`
+	// IsSpecific is true if that rule matches only some of these statements, such as those for one table.
+	IsSpecific bool `json:"is_specific,omitempty"`
 	// IsEmpty is true if the hostgroup has no servers.
 	IsEmpty bool `json:"is_empty,omitempty"`
 }

@@ -2,23 +2,15 @@ package proxysql
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/doctor"
 )
 
-// This file follows writes through the query rules, as ProxySQL does.
+// This file follows statements through the query rules, as ProxySQL does.
 
-// sampleWrites stand for the writes of an application, as a statement and as its digest. They cover
-// both cases, so that a pattern for only one of them proves nothing.
-var sampleWrites = [...][2]string{
-	{"INSERT INTO t (a) VALUES (1)", "INSERT INTO t (a) VALUES (?)"},
-	{"UPDATE t SET a = 1 WHERE b = 2", "UPDATE t SET a = ? WHERE b = ?"},
-	{"DELETE FROM t WHERE b = 2", "DELETE FROM t WHERE b = ?"},
-	{"insert into t (a) values (1)", "insert into t (a) values (?)"},
-}
-
-// queryRule is the part of a rule that decides where a write goes.
+// queryRule is the part of a rule that decides where a statement goes.
 type queryRule struct {
 	id, flagIn           int
 	user                 string
@@ -28,7 +20,9 @@ type queryRule struct {
 	isUncertain bool
 	// intercepts is true if it answers or rewrites a statement.
 	intercepts bool
-	matches    [len(sampleWrites)]bool
+	// patterns are those for the text and for the digest; nil: the rule has none.
+	patterns  [2]*regexp.Regexp
+	isNegated bool
 }
 
 // ruleColumns is the number of columns that parseRule reads.
@@ -43,10 +37,8 @@ func parseRule(r []string) queryRule {
 	}
 	rule := queryRule{id: ints(r[:1])[0], user: r[1], flagIn: ints(r[2:3])[0], flagOut: optional(3), applies: r[4] == "1",
 		destination: optional(5), isUncertain: r[10] == "1", intercepts: r[11] == "1"}
-	for n := range rule.matches {
-		rule.matches[n] = true
-	}
-	isNegated, flags := r[8] == "1", ""
+	rule.isNegated = r[8] == "1"
+	flags := ""
 	if strings.Contains(strings.ToUpper(r[9]), "CASELESS") {
 		flags = "(?i)"
 	}
@@ -54,61 +46,81 @@ func parseRule(r []string) queryRule {
 		compiled, err := regexp.Compile(flags + pattern)
 		if err != nil { // PCRE has more features
 			rule.isUncertain = true
-		}
-		if err != nil || pattern == "" {
-			continue
-		}
-		for n, sample := range sampleWrites {
-			rule.matches[n] = rule.matches[n] && compiled.MatchString(sample[form]) != isNegated
+		} else if pattern != "" {
+			rule.patterns[form] = compiled
 		}
 	}
 	return rule
 }
 
+func (r *queryRule) matches(s *sample) bool {
+	for form, pattern := range r.patterns {
+		if pattern != nil && pattern.MatchString(s.forms[form]) == r.isNegated {
+			return false
+		}
+	}
+	return true
+}
+
 // ruleChain are the active rules of a proxy in their order.
 type ruleChain struct {
-	rules          []queryRule
+	samples        []sample
+	matching       [][]*queryRule // for each sample
 	hasFastRouting bool
 }
 
-// destinationOfWrites returns where all sample writes of a user go; nil if that is not certain.
-func (c *ruleChain) destinationOfWrites(user string, defaultGroup int) (all *doctor.Destination) {
-	for sample := range sampleWrites {
-		d := c.follow(user, sample, defaultGroup)
-		if d == nil || (all != nil && all.Group != d.Group) {
-			return nil
-		}
-		if all == nil {
-			all = d
+func newRuleChain(rules []queryRule, hasFastRouting bool) *ruleChain {
+	c := &ruleChain{samples: samplesFor(rules), hasFastRouting: hasFastRouting}
+	c.matching = make([][]*queryRule, len(c.samples))
+	for n := range c.samples {
+		for i := range rules {
+			if rules[i].matches(&c.samples[n]) {
+				c.matching[n] = append(c.matching[n], &rules[i])
+			}
 		}
 	}
-	return all
+	return c
 }
 
-func (c *ruleChain) follow(user string, sample, defaultGroup int) *doctor.Destination {
-	d, flag := &doctor.Destination{Group: defaultGroup}, 0
-	for n := range c.rules {
-		r := &c.rules[n]
-		isForUser := r.user == "" || r.user == user
-		if r.flagIn != flag || !isForUser || !r.matches[sample] {
+// destinations returns where the statements of a user certainly go, once for each rule.
+func (c *ruleChain) destinations(user string, defaultGroup int) (list []doctor.Destination) {
+	for n, s := range c.samples {
+		d, isCertain := c.follow(c.matching[n], user, defaultGroup)
+		if !isCertain {
+			continue
+		}
+		known := slices.IndexFunc(list, func(o doctor.Destination) bool { return o.Rule == d.Rule })
+		switch {
+		case known < 0 && (d.Rule != nil || !s.isSpecific):
+			d.Verbs, d.IsSpecific = s.verb, s.isSpecific
+			list = append(list, d)
+		case known >= 0 && list[known].IsSpecific == s.isSpecific:
+			list[known].Verbs |= s.verb
+		}
+	}
+	return list
+}
+
+func (c *ruleChain) follow(matching []*queryRule, user string, defaultGroup int) (d doctor.Destination, isCertain bool) {
+	d.Group = defaultGroup
+	flag := 0
+	for _, r := range matching {
+		if isForUser := r.user == "" || r.user == user; r.flagIn != flag || !isForUser {
 			continue
 		}
 		hasEffect := r.applies || r.flagOut != nil || r.destination != nil
 		if r.intercepts || (r.isUncertain && hasEffect) {
-			return nil
+			return d, false
 		}
 		if r.destination != nil {
-			d.Group, d.Rule = *r.destination, &r.id
+			d.Group, d.Rule, d.NamesUser = *r.destination, &r.id, r.user != ""
 		}
 		if r.flagOut != nil {
 			flag = *r.flagOut
 		}
 		if r.applies {
-			return d
+			return d, true
 		}
 	}
-	if c.hasFastRouting {
-		return nil
-	}
-	return d
+	return d, !c.hasFastRouting
 }

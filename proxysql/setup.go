@@ -73,12 +73,13 @@ func setupOf(key []byte, users, rules, groups [][]string) *doctor.Setup {
 	for _, r := range groups {
 		hasServers[r[0]] = true
 	}
-	chain := ruleChain{hasFastRouting: hasServers["fast"]}
+	var parsed []queryRule
 	for _, r := range rules {
 		rule := parseRule(r)
-		chain.rules = append(chain.rules, rule)
+		parsed = append(parsed, rule)
 		s.Rules = append(s.Rules, doctor.SetupRule{ID: rule.id, Group: rule.destination, Sum: fingerprint(nil, r[1:]...)})
 	}
+	chain := newRuleChain(parsed, hasServers["fast"])
 	for _, r := range users {
 		u := doctor.SetupUser{Name: r[0], Group: ints(r[1:2])[0], Options: fingerprint(nil, r[5:]...)}
 		if len(key) > 0 {
@@ -88,10 +89,10 @@ func setupOf(key []byte, users, rules, groups [][]string) *doctor.Setup {
 			u.Attributes = fingerprint(key, u.Name, r[4]) // they can contain a second password
 		}
 		if r[2] != "1" { // the versions differ in which rules apply to fast_forward
-			u.Writes = chain.destinationOfWrites(u.Name, u.Group)
+			u.Destinations = chain.destinations(u.Name, u.Group)
 		}
-		if u.Writes != nil {
-			u.Writes.IsEmpty = !hasServers[fmt.Sprint(u.Writes.Group)]
+		for n, d := range u.Destinations {
+			u.Destinations[n].IsEmpty = !hasServers[fmt.Sprint(d.Group)]
 		}
 		s.Users = append(s.Users, u)
 	}

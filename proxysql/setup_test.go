@@ -53,7 +53,7 @@ func TestTheSetupHasFingerprintsAndTheDestinationOfWrites(t *testing.T) {
 			"(700, 'other', 0, NULL, NULL, NULL, 0, 11, 1)":                                                       10,
 			"(700, NULL, 0, NULL, NULL, '^SELECT', 0, 11, 1)":                                                     10,
 			"(700, NULL, 0, NULL, NULL, '^SELECT', 1, 11, 1)":                                                     11,
-			"(700, NULL, 0, NULL, NULL, '^INSERT', 0, 11, 1)":                                                     unknown,
+			"(700, NULL, 0, NULL, NULL, '^INSERT', 0, 11, 1)":                                                     11,
 			"(700, NULL, 0, NULL, 'shop', '.', 0, 11, 1)":                                                         unknown,
 			"(700, NULL, 0, NULL, NULL, '.', 0, 11, 0), (701, NULL, 0, NULL, NULL, '^(INS|UPD|DEL)', 0, 10, 1)":   10,
 			"(700, NULL, 0, 5, NULL, NULL, 0, NULL, 0), (701, NULL, 5, NULL, NULL, NULL, 0, 11, 1)":               11,
@@ -64,12 +64,12 @@ func TestTheSetupHasFingerprintsAndTheDestinationOfWrites(t *testing.T) {
 				"UPDATE mysql_query_rules SET active = 1 WHERE rule_id >= 700", rules)
 			s, u := read("key")
 			got := unknown
-			if u.Writes != nil {
-				got = u.Writes.Group
+			if d, ok := xslices.Find(u.Destinations, func(d doctor.Destination) bool { return d.Verbs&verbOf("INSERT t") != 0 }); ok {
+				got = d.Group
 			}
 			sum := xslices.Join(s.Rules, " ", func(r doctor.SetupRule) string { return r.Sum })
 			if got != want || sums[sum] || s.Rules[0].ID != 700 {
-				t.Errorf("%s: the writes go to %d, want %d; rules: %+v", values, got, want, s.Rules)
+				t.Errorf("%s: an INSERT goes to %d, want %d; rules: %+v", values, got, want, s.Rules)
 			}
 			sums[sum] = true
 		}

@@ -25,8 +25,8 @@ var setups = []Subject{
 	},
 	{
 		Check:   "proxy_writes",
-		Meaning: "A ProxySQL sends the writes of a user to the readers, or to a hostgroup without servers.",
-		Why:     "An application's writes must reach the primary.",
+		Meaning: "A ProxySQL sends writes to the readers, or statements to another cluster or to a hostgroup without servers.",
+		Why:     "An application's statements must reach its own cluster, and its writes must reach the primary.",
 		Remedy:  "Correct the query rule. If the user never writes, list it in proxysql.compare.read_only_users.",
 	},
 	{
