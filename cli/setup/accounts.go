@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -10,11 +9,16 @@ import (
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
-// accountsText returns the content of the AccountsFile, which has no password.
+// accountsText returns the content of the AccountsFile, which has no password in clear text.
 func accountsText(a accounts.New) string {
-	return fmt.Sprintf("-- This file has no passwords. `remora init accounts` prints it with them.\n"+
-		"-- Run that on the primary. Never run it on a replica.\n%s;\n", strings.Join(a.Template(), ";\n"))
+	return "-- This file has no passwords in clear text. On MariaDB it can have their hashes.\n" +
+		"-- `remora init accounts` prints the complete statements. Run them on the primary, never on a replica.\n" +
+		strings.Join(a.Template(), ";\n") + ";\n"
 }
+
+// filledHeader replaces the first comments of the file, which are not true with the passwords.
+const filledHeader = "-- These statements contain passwords or their hashes. Keep no copy of them.\n" +
+	"-- Run them on the primary, never on a replica.\n"
 
 // AccountStatements returns the SQL that creates Remora's accounts, with the passwords of a
 // directory.
@@ -28,5 +32,8 @@ func AccountStatements(dir string) (string, error) {
 		return "", err
 	}
 	replication, err := config.Secret{File: filepath.Join(dir, "replication")}.Read()
-	return accounts.Fill(text, own, replication), err
+	for strings.HasPrefix(text, "--") {
+		_, text, _ = strings.Cut(text, "\n")
+	}
+	return filledHeader + accounts.Fill(text, own, replication), err
 }
