@@ -139,7 +139,7 @@ func (k *reconciler) cutOff(cause error) error {
 	}
 	// Each cutoff method has its own timeout. The rest of ctx could be too short for it.
 	cut, err := k.Cutoff.Disconnect(context.Background(), k.cluster, k.Servers(k.cluster))
-	k.cut = cut
+	k.cut, k.watchdogCutoffReleased = cut, false // a method that has failed may have done a part
 	if err != nil {
 		return fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", cause, err)
 	}
