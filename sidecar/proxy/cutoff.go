@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/dial"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -29,6 +30,7 @@ type CutoffResult struct {
 // writer.
 type Cutoff interface {
 	// Disconnect tries the configured methods until one succeeds. Each method has its own timeout.
+	// One that fails may have done a part of its work, so Release must follow in any case.
 	Disconnect(ctx context.Context, cluster string, servers []topology.Addr) (CutoffResult, error)
 	// Release reverts what Disconnect did to a cluster. Calling it without a cutoff is harmless.
 	Release(ctx context.Context, cluster string) error
@@ -76,7 +78,7 @@ func NewCutoff(methods []config.Cutoff, admin, dataDir string, log *slog.Logger)
 				return nil, fmt.Errorf("proxysql.fencing: Remora and ProxySQL both run as %s, so the filter method "+
 					"would also block Remora; run ProxySQL as a different user", c.User)
 			}
-			l.methods = append(l.methods, filterMethod{uid, c.Timeout.D()})
+			l.methods = append(l.methods, filterMethod{uid, c.Timeout.D(), dial.Lookup})
 		case c.Method != config.Hook:
 			return nil, fmt.Errorf("proxysql.fencing: unknown method %q; use stop, filter or hook", c.Method)
 		default:

@@ -255,6 +255,31 @@ func TestAPacketFilterCutsOneUserOff(t *testing.T) {
 			t.Fatalf("before: %v", err)
 		}
 	}
+	// One name has no address, and one gets no answer. Then the server loses its own address.
+	named := topology.MustParseAddr(fmt.Sprintf("db1:%d", server.Port()))
+	for _, known := range []string{"db1", ""} {
+		partial := l.(*cutoff).methods[0].(filterMethod)
+		partial.timeout = 3 * time.Second
+		partial.lookUp = func(ctx context.Context, host string) ([]string, error) {
+			switch {
+			case host == known:
+				return []string{"::1", server.Host()}, nil
+			case host == "slow" && known != "":
+				<-ctx.Done()
+			}
+			return nil, &net.DNSError{Err: "no such host", Name: host}
+		}
+		err := partial.cut(t.Context(), cluster, []topology.Addr{"gone:3306", "slow:3306", named})
+		if err == nil || !strings.Contains(err.Error(), "gone:3306") {
+			t.Errorf("a server without an address counts as cut off: %v", err)
+		}
+		if connectAsNobody(t, listener.Addr().String())("") == nil {
+			t.Errorf("a name without an address keeps the others open: %v", err)
+		}
+	}
+	if err := l.Release(t.Context(), cluster); err != nil {
+		t.Fatal(err)
+	}
 	for range 2 { // a repeated cutoff is harmless
 		if cut, err := l.Disconnect(t.Context(), cluster, []topology.Addr{server, "127.0.0.9:1"}); err != nil ||
 			cut != (CutoffResult{"packet filter", true}) {

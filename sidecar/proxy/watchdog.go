@@ -81,6 +81,7 @@ type guarded struct {
 	failure  error         // of the last confirmation, unless the writer was fenced since
 	retryAt  time.Duration // nothing is due before
 	cut      CutoffResult
+	mayBeCut bool // a cutoff was tried, and has not been released
 }
 
 // Check does what is due. isPending says that a lease is about to end, so that Check must be called
@@ -373,10 +374,10 @@ func (w *Watchdog) open(ctx context.Context, g *guarded, route topology.Route, h
 		return err
 	}
 	w.Log.Info("servers confirmed the route, writes allowed", "cluster", g.name, "writer", route.Writer)
-	if g.cut.Method == "" {
+	if !g.mayBeCut {
 		return nil
 	}
-	g.cut = CutoffResult{}
+	g.cut, g.mayBeCut = CutoffResult{}, false
 	return w.Cutoff.Release(ctx, g.name)
 }
 
@@ -403,7 +404,7 @@ func (w *Watchdog) fence(ctx context.Context, g *guarded) (how string, err error
 		return "", err
 	}
 	cut, cutErr := w.Cutoff.Disconnect(context.Background(), g.name, w.record.Servers[g.name])
-	g.cut = cut
+	g.cut, g.mayBeCut = cut, true
 	if cutErr != nil {
 		return "", fmt.Errorf("%w; the methods in proxysql.fencing also failed: %w", err, cutErr)
 	}

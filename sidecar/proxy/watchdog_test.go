@@ -273,6 +273,19 @@ func TestWatchdogCutsOffAHungProxy(t *testing.T) {
 	})
 }
 
+func TestWatchdogReleasesACutoffThatHasFailed(t *testing.T) {
+	testWatchdog(t, func(t *testing.T, g watchdogTest) {
+		g.Proxy, g.Cutoff = unfenceable{g.fake}, &recordingCutoff{Proxy: g.fake, err: errors.New("one name has no address")}
+		cluster := &guarded{name: "main", writer: 10}
+		if _, err := g.fence(t.Context(), cluster); err == nil {
+			t.Fatal("a partial cutoff counts as a fence")
+		}
+		if err := g.open(t.Context(), cluster, storedRoute, cluster.hostgroups()); err != nil || !g.fake.Called("release") {
+			t.Errorf("%v, %v", g.fake.Calls, err)
+		}
+	})
+}
+
 // unfenceable can be read, but does not answer a fence.
 type unfenceable struct{ *fake.Proxy }
 

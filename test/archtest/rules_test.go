@@ -260,7 +260,7 @@ var rules = []rule{
 	{
 		pkg: "sidecar/proxy",
 		imports: model + "internal/async internal/atomicfile internal/hooks internal/host raft/ledger " +
-			"internal/metric internal/process proxysql sidecar/config sidecar/lease",
+			"internal/dial internal/metric internal/process proxysql sidecar/config sidecar/lease",
 		tests: "test/fake",
 	},
 	{
