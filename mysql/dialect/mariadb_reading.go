@@ -38,7 +38,7 @@ func mariadbParts(txReadOnly string) []Part {
 		{Name: partReplication, Essential: true, Privilege: "SLAVE MONITOR ON *.*", SQL: "SHOW ALL SLAVES STATUS"},
 		{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
 			"'Uptime','Threads_connected','Prepared_stmt_count','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
-			"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + galeraStatus + ")"},
+			"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + accountStatus + galeraStatus + ")"},
 		{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
 	}
 }
@@ -76,6 +76,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	}
 	st.Machine, st.Boot = runOf(vars, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
+	st.AccountChanges = accountChanges(status)
 	if inGalera(status) {
 		st.Group = topology.Galera
 	}

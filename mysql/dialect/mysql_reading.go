@@ -33,7 +33,7 @@ const mysqlStatus = "SHOW GLOBAL STATUS WHERE Variable_name IN ('Uptime','Thread
 	"'Rpl_semi_sync_source_status','Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions'," +
 	"'Rpl_semi_sync_replica_status'," +
 	"'Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients','Rpl_semi_sync_master_wait_sessions'," +
-	"'Rpl_semi_sync_slave_status'," + galeraStatus + ")"
+	"'Rpl_semi_sync_slave_status'," + accountStatus + galeraStatus + ")"
 
 // mysqlHeartbeats has no rows if the performance schema is off. Servers from 8.0.22 on execute the
 // text in the comment: that release added the automatic change of the source.
@@ -109,6 +109,7 @@ func (m *mysql) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st.Executed, st.Purged = withoutRevert(st, executed), withoutRevert(st, purged)
 	st.Machine, st.Boot = runOf(sets, vars["port"])
 	st.Uptime, _ = status.Seconds("uptime")
+	st.AccountChanges = accountChanges(status)
 	switch {
 	case inGroup(vars, results[partGroup].First()):
 		st.Group = topology.GroupReplication

@@ -34,7 +34,26 @@ func (t *Tests) Run(ctx context.Context) {
 		if !t.IsLeader() {
 			t.tryServers(ctx, false)
 		}
+		t.watchRefused(ctx, began.Add(logInEvery))
 		async.Sleep(ctx, max(testSpacing, logInEvery-time.Since(began)))
+	}
+}
+
+// watchRefused ends a refusal soon after its repair. It logs in only if the probes show a change,
+// and returns at a given time, or when no refusal is left.
+func (t *Tests) watchRefused(ctx context.Context, until time.Time) {
+	const lookEvery = 250 * time.Millisecond
+	for time.Until(until) > lookEvery {
+		refused := t.samples.Where(result.isRefused)
+		if len(refused) == 0 || !async.Sleep(ctx, lookEvery) {
+			return
+		}
+		for _, a := range slices.Sorted(maps.Keys(refused)) {
+			if cluster := t.Observer.ClusterOf(a); cluster != "" && time.Now().Before(until) {
+				writes := t.IsLeader() && !t.Ledger.State().Observes(cluster)
+				t.run(ctx, cluster, a, testOptions{limit: Limit, writes: writes, needsNews: true})
+			}
+		}
 	}
 }
 

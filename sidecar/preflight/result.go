@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // result is what the tests of one server have found.
@@ -19,6 +20,9 @@ type result struct {
 	preflightAt        time.Time // when the replication account was tested last
 	refused            refusal   // of Remora's account
 	refusedReplication refusal
+
+	accountChanges int // as the probes had seen them before the test
+	earlyTests     int // how often a change of the accounts has ended the pause of this refusal
 }
 
 // merge returns the result after a test. The parts that the test did not include stay valid.
@@ -43,6 +47,10 @@ func merge(before, now result) result {
 		now.preflightAt, now.refusedReplication = before.preflightAt, before.refusedReplication
 		now.Replication, now.Untested, now.Preflight = before.Replication, before.Untested, before.Preflight
 	}
+	now.earlyTests += before.earlyTests
+	if !now.isRefused() {
+		now.earlyTests = 0
+	}
 	now.isNews = needsCycle(before.ServerTest, now.ServerTest)
 	return now
 }
@@ -59,6 +67,13 @@ func needsCycle(before, now model.ServerTest) bool {
 }
 
 func (r result) isRefused() bool { return r.refused.isSet() || r.refusedReplication.isSet() }
+
+// mayBeRepaired reports whether somebody has changed accounts on a server since it refused one.
+// Some applications do that all the time, so the number of these tests is limited.
+func (r result) mayBeRepaired(now *topology.State) bool {
+	const maxEarlyTests = 10
+	return r.isRefused() && now != nil && now.AccountChanges != r.accountChanges && r.earlyTests < maxEarlyTests
+}
 
 // isPreflightDue reports whether the next test must include the preflight and the replication
 // account.

@@ -215,6 +215,8 @@ type testOptions struct {
 	isForced bool // test all accounts now, even those that were refused
 	writes   bool // also test what would prevent writes
 	limit    time.Duration
+	// needsNews skips the test unless the probes show that the accounts may have changed.
+	needsNews bool
 }
 
 // run tests a server if that is due or asked for, and waits for the result.
@@ -222,15 +224,27 @@ func (t *Tests) run(ctx context.Context, cluster string, a topology.Addr, o test
 	if t.Tester(cluster) == nil {
 		return
 	}
-	own, bootID := t.viewOf(a), t.samples.Last(a).BootID
+	own, last := t.viewOf(a), t.samples.Last(a)
+	bootID, changes := last.BootID, last.Value.accountChanges
 	hasRestarted := own.Reach == topology.Answered && own.State.RestartedSince(bootID)
 	if own.Reach == topology.Answered && own.State != nil {
-		bootID = own.State.BootID()
+		bootID, changes = own.State.BootID(), own.State.AccountChanges
 	}
-	mayHaveNewAccounts := t.hasLoggedInAgain(a, own.Reach) || hasRestarted
+	isEarly := own.Reach == topology.Answered && last.Value.mayBeRepaired(own.State)
+	mayHaveNewAccounts := t.hasLoggedInAgain(a, own.Reach) || hasRestarted || isEarly
+	if o.needsNews && !mayHaveNewAccounts {
+		return
+	}
 	o.isForced = o.asked || mayHaveNewAccounts
 	o.limit = topology.Allow(o.limit, own.RoundTrip)
-	read := func(ctx context.Context) (result, error) { return t.read(ctx, cluster, a, o) }
+	read := func(ctx context.Context) (result, error) {
+		r, err := t.read(ctx, cluster, a, o)
+		r.accountChanges = changes
+		if isEarly {
+			r.earlyTests = 1
+		}
+		return r, err
+	}
 	if o.isForced {
 		t.samples.Take(ctx, a, bootID, read)
 		return

@@ -131,6 +131,25 @@ func TestARefusedAccountIsTestedAgainWhenAProbeLogsIn(t *testing.T) {
 	}
 }
 
+func TestAChangeOfTheAccountsEndsThePauseOfARefusalOnlySoOften(t *testing.T) {
+	for _, refused := range []model.ServerTest{{Login: "denied"}, {Replication: "denied"}} {
+		refused.At = time.Now()
+		last, tests := merge(result{}, full(refused)), 0
+		if last.mayBeRepaired(&topology.State{}) {
+			t.Error("it is tested again without a change")
+		}
+		for n := 1; n < 100 && last.mayBeRepaired(&topology.State{AccountChanges: n}); n++ {
+			again := full(refused)
+			again.accountChanges, again.earlyTests = n, 1
+			last, tests = merge(last, again), tests+1
+		}
+		last = merge(merge(last, full(model.ServerTest{})), full(refused))
+		if tests != 10 || !last.mayBeRepaired(&topology.State{AccountChanges: 1}) {
+			t.Errorf("%d early tests; the next refusal has had %d", tests, last.earlyTests)
+		}
+	}
+}
+
 func TestANewLeaderKnowsTheAccountsOfADeadPrimary(t *testing.T) {
 	found := newTests()
 	found.keep(full(model.ServerTest{Server: fake.A, Accounts: []string{"shop"}})) // as a follower

@@ -142,6 +142,9 @@ type State struct {
 	MaxConnections int `json:"max_connections,omitempty"`
 	// FullStatementLimit is max_prepared_stmt_count while the server has reached it, and otherwise 0.
 	FullStatementLimit int `json:"full_statement_limit,omitzero" since:"2"`
+	// AccountChanges counts the statements since the start that may have changed an account. Only the
+	// sidecar that has read the state knows it.
+	AccountChanges int `json:"-"`
 
 	// PersistedWritable are variables that were set with SET PERSIST (MySQL), and that make the
 	// server writable after its next start. They override the option file.
