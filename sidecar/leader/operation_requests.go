@@ -408,6 +408,9 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation, hasLo
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
 		list = append(list, *refuse.AdmissionWithoutPrimary(a))
 	}
+	if isInUse && known.Addr == a && c.MayLackAccounts(known) {
+		return append(list, *c.RefuseWithoutAccounts(known))
+	}
 	if known != nil && (known == c.Primary || known.Addr != a || isInUse) {
 		return append(list, *refuse.AlreadyMember(a, o.cluster))
 	}

@@ -89,9 +89,10 @@ var shared = []Subject{
 		RefusalTitle: "Remora cannot log in to SUBJECT",
 		Meaning: "A server rejects new connections from Remora's account. Existing connections still work, but " +
 			"Remora cannot promote or reconfigure this server.",
-		Remedy: "If the server is a new replica, wait until it has replicated the account. Otherwise fix the " +
-			"account, or correct mysql.password on the sidecars. Remora retries the login at least once every 5 " +
-			"minutes. To test the login now, run `remora doctor`.",
+		Remedy: "If the server is a new replica, wait until it has replicated the account. If it is empty, run `remora " +
+			"server add` with --user and --password-file. Otherwise fix the account, or correct mysql.password on the " +
+			"sidecars. Remora retries when it sees that accounts have changed, and otherwise less and less often. To test " +
+			"the login now, run `remora doctor`.",
 	},
 	{
 		Finding: "SidecarLogInRefused", Check: "node_login",
@@ -185,7 +186,8 @@ var shared = []Subject{
 		RefusalTitle: "The server at SUBJECT has been replaced",
 		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
-		Remedy: "If it is empty, copy the data with `remora server add`; `rejoin: clone` does that by itself. " +
+		Remedy: "If it is empty, copy the data with `remora server add CLUSTER HOST:PORT`. If it lacks Remora's account, " +
+			"add --user and --password-file. `rejoin: clone` copies by itself to a server that has the account. " +
 			"Otherwise make it a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"server forget`. See docs/operate/servers.md#a-server-was-replaced.",
 	},

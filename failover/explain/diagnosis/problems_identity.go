@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -45,4 +46,12 @@ var identityProblems = []Problem{
 			})
 		},
 	},
+}
+
+// orFill adds the advice for a new server, if one may answer at the address of a finding.
+func orFill(c *assess.Cluster, h hit, first advice.Action) []advice.Action {
+	if c.Observed || !c.MayLackAccounts(c.Server(h.server)) {
+		return []advice.Action{first}
+	}
+	return []advice.Action{first, advice.FillEmptyServer(c.Snapshot.Cluster, h.server)}
 }

@@ -39,7 +39,7 @@ var replicaProblems = []Problem{
 		Code: "ReplicaUnreadable", Priority: broken, Title: "Remora cannot read the status of SUBJECT",
 		causes: byProbes,
 		propose: func(c *assess.Cluster, h hit) []advice.Action {
-			return []advice.Action{restoreServer(c, c.Server(h.server))}
+			return orFill(c, h, restoreServer(c, c.Server(h.server)))
 		},
 		match: func(c *assess.Cluster) []hit {
 			return each(c.Others(), func(s *assess.Server) (string, bool) {

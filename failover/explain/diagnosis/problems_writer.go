@@ -49,6 +49,7 @@ var writerProblems = []Problem{
 		Code: "LogInRefused", Priority: serious, Title: "Remora cannot log in to SUBJECT",
 		Actions: []advice.Kind{advice.RunDoctor},
 		causes:  byTest,
+		propose: func(c *assess.Cluster, h hit) []advice.Action { return orFill(c, h, advice.RunDoctor.On(h.server)) },
 		match: func(c *assess.Cluster) []hit {
 			if leaderIsWrong(c, ofServers) {
 				return nil // SidecarLogInRefused

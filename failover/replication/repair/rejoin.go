@@ -198,6 +198,8 @@ func mayRejoinManaged(c *assess.Cluster, s *assess.Server, r model.RejoinRequest
 		return refuse.RejoinWithoutPrimary(r.Server, c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
 	case !s.Fresh() && s.ReplacedView() != nil:
 		return refuse.Replaced(r.Server, s.ReplacedView().Error)
+	case c.MayLackAccounts(s):
+		return c.RefuseWithoutAccounts(s)
 	case !s.Fresh():
 		return refuse.RejoinOfUnread(r.Server, s.Reach.Describe())
 	case s.IsGroupMember():
