@@ -16,7 +16,8 @@ func TestTheStatementsWithPasswordsSaySo(t *testing.T) {
 		}
 	}
 	text, err := AccountStatements(dir)
-	if err != nil || strings.Contains(text, "no passwords") || !strings.HasSuffix(text, "\nCREATE USER r IDENTIFIED BY 'own-secret';\n") {
+	if err != nil || strings.Contains(text, "no passwords") ||
+		!strings.HasSuffix(text, "\nCREATE USER r IDENTIFIED BY 'own-secret';\n") {
 		t.Errorf("%v:\n%s", err, text)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
@@ -114,7 +115,10 @@ func NewFleet(c *Cluster, f Fleet, p Place) (Files, error) {
 // also contain its private key, which must not be copied.
 func (c *Cluster) publicKeys() (keys string, err error) {
 	if c.source.CA == "" {
-		return xslices.Join(c.Servers, "", func(s *Server) string { return string(s.certificate) }), nil
+		return xslices.Join(c.Servers, "", func(s *Server) string {
+			// The address lets a person find the key of a server that was replaced.
+			return phrase.When(len(s.certificate) > 0, "# %s\n%s", s.Addr, s.certificate)
+		}), nil
 	}
 	text, err := login.ReadPEM(c.source.CA)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

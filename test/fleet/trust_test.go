@@ -19,9 +19,6 @@ import (
 func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 	t.Parallel()
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: time.Second})
-	if f.SecretFile == "" {
-		t.Skip("only a fleet with a secret trusts servers")
-	}
 	run := func(line string) output { return remora(t, ctx, f, "", strings.Fields(line)...) }
 	agent, err := f.AddAgent(ctx, "web")
 	must(t, err)
@@ -90,6 +87,11 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 		renewed := answerTo(run(again))
 		run(again+renewed).want(t, 0, "nothing else was changed")
 		run("server trusted").want(t, 0, strings.Fields(answer)[1], strings.Fields(renewed)[1])
+		run("server distrust "+s.Addr+answer).want(t, 0, "Removed that key")
+		if out := run("server trusted").stdout; strings.Contains(out, strings.Fields(answer)[1]) {
+			t.Errorf("the old key is still trusted:\n%s", out)
+		}
+		run("server trusted").want(t, 0, strings.Fields(renewed)[1])
 	}
 	run("cluster remove shop --yes").want(t, 0)
 	run("server trusted").want(t, 0, "No command has trusted")
