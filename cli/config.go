@@ -159,19 +159,21 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 		return err
 	}
 	reply.Warnings = append(reply.Warnings, warnings...)
-	heading := fmt.Sprintf("Applied version %d of the configuration:", reply.Version)
-	if r.DryRun {
-		heading = fmt.Sprintf("Nothing was changed. These changes would be applied to version %d of the "+
-			"configuration:", reply.Version)
-	}
 	return a.give(reply, func(p *page) {
-		viewDifferences(p, reply, heading)
+		viewDifferences(p, reply, appliedHeading(reply, r.DryRun))
 		for _, d := range reply.Changes {
 			if d.Action == policy.Add && !r.DryRun {
 				viewNewCluster(p, d.Cluster, r.Clusters[d.Cluster])
 			}
 		}
 	})
+}
+
+func appliedHeading(reply api.ConfigReply, isDryRun bool) string {
+	if isDryRun {
+		return fmt.Sprintf("Nothing was changed. These changes would be applied to version %d of the configuration:", reply.Version)
+	}
+	return fmt.Sprintf("Applied version %d of the configuration:", reply.Version)
 }
 
 func viewNewCluster(p *page, name string, spec policy.Cluster) {
@@ -272,7 +274,10 @@ primary. The cluster inherits the fleet's mode and policy, or another cluster's 
 specify --like. To use a custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.
 
 In the mode manage, Remora manages the cluster as soon as it passes the checks of
-` + "`remora cluster manage`" + `. Until then it only observes the cluster, and the status says why.`,
+` + "`remora cluster manage`" + `. Until then it only observes the cluster, and the status says why.
+
+If Remora manages all other clusters, the command also manages the new one in the mode observe,
+provided that its hostgroups are empty in all proxies. If another tool manages it, use --observe.`,
 		Example:               "  remora cluster add shop --seed db4:3306 --writer-hostgroup 30 --reader-hostgroup 40 --like main",
 		DisableFlagsInUseLine: true, Args: takes("CLUSTER"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
@@ -302,7 +307,7 @@ In the mode manage, Remora manages the cluster as soon as it passes the checks o
 			}
 			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
 			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
-			return a.addCluster(ctx, f, r, args[0], &trust, force)
+			return a.addCluster(ctx, f, r, args[0], addOptions{&trust, force, !observe && joinsManagedFleet(current, spec)})
 		}),
 	}
 	fl := c.Flags()

@@ -24,7 +24,7 @@ with its evidence and its actions.
 
 The exit code is 2 if some clients cannot write, if Remora cannot determine whether they can
 write, if a failover is needed, or if two servers or sites accept writes. It is 7 if clients
-can write, but a failover would not work.
+can write, but a failover would not work. An observed cluster that no proxy routes is no fault.
 With --watch, the exit code is always 0.`, Args: takes("[CLUSTER]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			get := func(ctx context.Context) (api.Status, error) { return clusterStatus(ctx, f, args...) }

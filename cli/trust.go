@@ -222,9 +222,9 @@ func (a *app) trustMember(ctx context.Context, n *newServers, r *api.OperationRe
 }
 
 // addCluster trusts the seeds of a new cluster, tests the login there, and adds the cluster.
-func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, name string, o *trustOptions, isForced bool) error {
+func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, name string, o addOptions) error {
 	spec := r.Clusters[name]
-	n, err := a.meetServers(ctx, f, api.CheckRequest{Servers: spec.Seeds, Account: spec.Account}, o)
+	n, err := a.meetServers(ctx, f, api.CheckRequest{Servers: spec.Seeds, Account: spec.Account}, o.trust)
 	if err != nil {
 		return err
 	}
@@ -238,7 +238,7 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 		return err
 	}
 	failed := xslices.Filter(found, func(c api.ServerCheck) bool { return c.Error != "" })
-	if len(failed) > 0 && !isForced {
+	if len(failed) > 0 && !o.isForced {
 		return exitWith(exitRefused, n.explain(fmt.Errorf("cluster %s was not added, because Remora cannot log in to %s\n%s\n"+
 			"Remora's accounts must exist on that cluster; see docs/operate/servers.md#add-a-cluster. To add it while a "+
 			"seed is down, use --force", name, describeServers(failed),
@@ -251,8 +251,14 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 	if n.advice != "" {
 		warnings = append(warnings, n.advice)
 	}
+	send := func(f *fleet, r api.ConfigRequest) error {
+		if o.manages {
+			return a.addAndManage(ctx, f, r, name, warnings)
+		}
+		return a.configure(ctx, f, r, true, warnings)
+	}
 	if r.DryRun {
-		return a.configure(ctx, n.fleet, dry, true, warnings)
+		return send(n.fleet, dry)
 	}
 	if err := n.commit(ctx); err != nil {
 		return err
@@ -265,7 +271,7 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 			r.Version = current.Version
 		}
 	}
-	return a.configure(ctx, f, r, true, warnings)
+	return send(f, r)
 }
 
 // warnOfOtherServers names the servers of a new cluster that are no seeds, and so were not checked.

@@ -108,7 +108,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 }
 
 func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
-	head, state, loss := headline(c.Writes.Possible), "", ""
+	head, state, loss := clusterHeadline(c.Writes), "", ""
 	if c.Writes.Certainty == model.CertaintyPossible {
 		head.text += " (" + c.Writes.Reservation() + ")"
 	}
@@ -118,6 +118,8 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 	switch since := c.Writes.Since; {
 	case c.Writes.Possible.IsNormal():
 		state = "· " + string(c.State) + phrase.When(c.Observed, " · Observed only")
+	case c.Writes.AwaitsManagement():
+		state = "· Observed only"
 	case !since.IsZero():
 		state = fmt.Sprintf("for %s, since %s", long(s.TakenAt.Sub(since)), b.clock(since, s.TakenAt))
 	}

@@ -166,6 +166,13 @@ func modeCell(m topology.Mode) cell {
 	}
 }
 
+func clusterHeadline(w model.Writes) cell {
+	if w.AwaitsManagement() {
+		return cell{"not routed by the proxies", warn}
+	}
+	return headline(w.Possible)
+}
+
 // headline describes in a few words whether clients can write.
 func headline(w model.Possible) cell {
 	switch w {
@@ -198,7 +205,7 @@ func viewCluster(p *page, s *api.Status, c *api.ClusterStatus, d detail) {
 	if s.Leader == "" {
 		p.row(0, cell{"Cluster " + c.Name + ":", bold}, "last known primary "+orNobody(c.Primary), failovers)
 	} else {
-		p.row(0, cell{"Cluster " + c.Name + ":", bold}, headline(c.Writes.Possible),
+		p.row(0, cell{"Cluster " + c.Name + ":", bold}, clusterHeadline(c.Writes),
 			phrase.When(c.State != "", "· %s", c.State), "· primary "+orNobody(c.Primary), failovers)
 		affected := c.Writes.Affected
 		if since := c.Writes.Since; affected != "" && !since.IsZero() {
@@ -331,7 +338,8 @@ func parenthesis(parts ...string) string {
 // requires a recovery or is urgent.
 func unhealthy(s *api.Status) bool {
 	return s.Leader == "" || len(s.Clusters) == 0 || slices.ContainsFunc(s.Clusters, func(c api.ClusterStatus) bool {
-		return c.Primary == "" || !c.Writes.Possible.IsNormal() ||
+		isFine := c.Writes.Possible.IsNormal() || c.Writes.AwaitsManagement()
+		return c.Primary == "" || !isFine ||
 			slices.ContainsFunc(c.Findings, func(f model.Finding) bool {
 				return f.Recovery != "" ||
 					f.Priority == diagnosis.Urgent

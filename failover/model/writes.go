@@ -3,6 +3,7 @@ package model
 import (
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
@@ -26,6 +27,12 @@ func (w Writes) Through(p ProxyPaths) Writes {
 		w.Possible, w.Affected = WritesUnknown, "Possibly clients that use the proxy on "+phrase.List(p.Unknown)
 	}
 	return w
+}
+
+// AwaitsManagement reports whether the answer is unknown only because no proxy routes an observed
+// cluster. That is no fault.
+func (w Writes) AwaitsManagement() bool {
+	return w.Possible == WritesUnknown && len(w.Actions) == 1 && w.Actions[0].Kind == advice.Manage
 }
 
 // RecentCommit is how long a commit proves that clients can write.

@@ -64,6 +64,24 @@ func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	awaitStatus("shop", "outside of this cluster")
 	remora(t, ctx, f, "", "cluster", "manage", "shop", "--force").want(t, 3, "outside of this cluster")
 	remora(t, ctx, f, "", "cluster", "remove", "shop", "--yes").want(t, 0)
+	addWithOneCommand(t, ctx, f, shop.Primary())
+}
+
+// addWithOneCommand adds a cluster to a managed fleet whose files are as `remora init` writes them.
+func addWithOneCommand(t *testing.T, ctx context.Context, f *fleet.Fleet, s *lab.Server) {
+	run := func(line string) output { return remora(t, ctx, f, "", strings.Fields(line)...) }
+	for _, sidecar := range f.Sidecars {
+		edit(t, sidecar, "\nmysql:", "\nmode: observe\nmysql:")
+	}
+	add := "cluster add shop --durability async --reader-hostgroup 60 --seed " + s.Addr + " --writer-hostgroup "
+	must(t, routeTo(ctx, f.Proxies[0], 50, s))
+	run(add+"50").want(t, 0, "only observes", "another tool may manage it")
+	run("cluster remove shop --yes").want(t, 0)
+	run(add+"70").want(t, 0, "Remora manages cluster shop")
+	eventually(t, ctx, "the proxies route the cluster", func() (bool, string) {
+		out := run("status shop").stdout
+		return mentions(out, "shop: clients can write"), out
+	})
 }
 
 // routeTo makes a hostgroup serve a server, as another tool would.

@@ -144,6 +144,10 @@ func writesWithoutRoute(c *assess.Cluster) model.Writes {
 		w.Possible = model.WritesUnknown
 		w.Cause += fmt.Sprintf(" ProxySQL on %s sends writes to %s, but Remora cannot fail over.", p.Node, p.Writer)
 	}
+	mayAcceptWrites := func(s *assess.Server) bool { return s.Reach != topology.Down && (!s.Fresh() || s.IsWritableOrTop()) }
+	if c.Observed && (len(c.Servers) == 0 || slices.ContainsFunc(c.Servers, mayAcceptWrites)) { // clients may use another way
+		w.Possible = model.WritesUnknown
+	}
 	return w
 }
 
@@ -434,9 +438,9 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	if why := whyNotManaged(c); why != "" && slices.ContainsFunc(inService, missesPrimary) {
 		return unknown("Clients of these proxies, if there are any yet", why+".", readChecks(c))
 	}
-	if c.Observed && areAllUnused(inService) {
-		return unknown("Clients of these proxies, if there are any yet", "The proxies have no writer, because Remora only "+
-			"observes this cluster. It cannot see clients that connect in another way.", advice.Manage.Now())
+	if c.Observed && (areAllUnused(inService) || areAllUnaware(c, inService)) {
+		return unknown("Clients of these proxies, if there are any yet", "The proxies have no writer of this cluster, because "+
+			"Remora only observes it. It cannot see clients that connect in another way.", advice.Manage.Now())
 	}
 	w := model.Writes{Possible: model.WritesPossible, Certainty: model.CertaintyPossible}
 	var paths model.ProxyPaths
@@ -478,6 +482,17 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 func areAllUnused(proxies []topology.Proxy) bool {
 	isUsed := func(p topology.Proxy) bool { return !p.IsStartingAgent() || p.Writer != "" }
 	return len(proxies) > 0 && !slices.ContainsFunc(proxies, isUsed)
+}
+
+// areAllUnaware reports whether no proxy shows a sign that it has ever routed the cluster, and one
+// shows that its hostgroups are empty or serve other servers. Any clients then use another way.
+func areAllUnaware(c *assess.Cluster, proxies []topology.Proxy) bool {
+	isMember := func(a topology.Addr) bool { return a != "" && slices.Contains(c.Addresses(), c.Resolve(a)) }
+	knows := func(p topology.Proxy) bool {
+		return p.WasManaged || isMember(p.Writer) || slices.ContainsFunc(p.Readers, isMember)
+	}
+	return !slices.ContainsFunc(proxies, knows) &&
+		slices.ContainsFunc(proxies, func(p topology.Proxy) bool { return p.IsEmpty || p.Writer != "" })
 }
 
 // isShownClosed reports whether a reading shows the obstacle that was found for a proxy.

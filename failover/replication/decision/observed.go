@@ -101,7 +101,12 @@ func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 
 // firstServerChanges lists what Remora does first on the servers when it manages the cluster.
 func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
-	for _, step := range repair.Repairs(asActive(c)) {
+	active := asActive(c)
+	steps := repair.Repairs(active)
+	if all := repair.AllSemiSyncChanges(active); len(all) > 0 {
+		steps = append(slices.DeleteFunc(steps, func(s model.Step) bool { return s.Kind == model.SetSemiSync }), all...)
+	}
+	for _, step := range steps {
 		list = append(list, model.ManageChange{Node: string(step.Target),
 			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
 	}
