@@ -61,7 +61,7 @@ type SetupUser struct {
 	IsSalted bool `json:"is_salted,omitempty"`
 	// Options is a fingerprint of the columns in [UserOptions].
 	Options string `json:"options"`
-	// Destinations are where its statements certainly go. Those that depend on the session are missing.
+	// Destinations are where its statements certainly go, whatever the session is.
 	Destinations []Destination `json:"to,omitempty"`
 }
 
@@ -97,7 +97,7 @@ type Destination struct {
 	Rule *int `json:"rule,omitempty"`
 	// NamesUser is true if that rule is only for this user.
 	NamesUser bool `json:"names_user,omitempty"`
-	// IsSpecific is true if that rule matches only some of these statements, such as those for one table.
+	// IsSpecific is true if that rule matches only some of these statements, as for one table.
 	IsSpecific bool `json:"is_specific,omitempty"`
 	// IsEmpty is true if the hostgroup has no servers.
 	IsEmpty bool `json:"is_empty,omitempty"`

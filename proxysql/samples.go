@@ -66,8 +66,8 @@ func (r *queryRule) examples() (list []string) {
 	return list
 }
 
-// examplesOf returns short texts for a part of a pattern. They have a space wherever one is allowed,
-// so that their words stay apart.
+// examplesOf returns short texts for a part of a pattern. They have a space wherever one is
+// allowed, so that their words stay apart.
 func examplesOf(part *syntax.Regexp) (list []string) {
 	switch part.Op { //nolint:exhaustive // the others match no character
 	case syntax.OpLiteral:
