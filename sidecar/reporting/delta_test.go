@@ -23,6 +23,7 @@ var ignoredFields = map[string]string{
 	"View.RoundTrip":            "changes with every probe, and only scales time limits",
 	"View.IsPortClosed":         "matters only for KeptCommitsOf, which is sent",
 	"State.Siblings":            "only the assessment sets it",
+	"State.AccountChanges":      "only the sidecar that has read it uses it",
 	"State.Executed":            "grows with every transaction",
 	"State.Purged":              "grows with every purge",
 	"State.Unlogged":            "matters only for LogTruncated, which is sent",
