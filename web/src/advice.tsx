@@ -7,7 +7,7 @@ import { clusterLink } from './router';
 import type { AdviceAction as Advice } from './types';
 import { Name } from './ui';
 
-interface Offer extends Pick<Action, 'kind' | 'option'> {
+interface Offer extends Pick<Action, 'kind' | 'option' | 'cluster'> {
   label: string;
   names?: 'servers' | 'nodes'; // each of these gets a button, whose label ends with its name
 }
@@ -16,7 +16,7 @@ interface Offer extends Pick<Action, 'kind' | 'option'> {
 const offers: Partial<Record<string, Offer>> = {
   failover: { kind: 'failover', label: 'Fail over to', names: 'servers' },
   switchover: { kind: 'switchover', label: 'Switch over to', names: 'servers' },
-  force_switchover: { kind: 'switchover', label: 'Switch over to', names: 'servers' },
+  force_switchover: { kind: 'switchover', option: 'force', label: 'Force a switchover to', names: 'servers' },
   cancel_recovery: { kind: 'cancel', label: 'Cancel the failover' },
   set_writable: { kind: 'set_writable', label: 'Make the primary writable' },
   force_writable: { kind: 'set_writable', option: 'force', label: 'Make the primary writable with a loss' },
@@ -32,7 +32,7 @@ const offers: Partial<Record<string, Offer>> = {
   acknowledge: { kind: 'acknowledge', label: 'Allow failover now' },
   review_loss: { kind: 'acknowledge', label: 'Acknowledge' },
   confirm_fenced: { kind: 'confirm_fenced', label: 'Confirm that ProxySQL is stopped on', names: 'nodes' },
-  apply_fixes: { kind: 'fix', label: 'Correct the settings' },
+  apply_fixes: { kind: 'fix', cluster: undefined, label: 'Correct the settings' },
   add_appliers: { kind: 'fix', label: 'Correct the settings' },
   manage: { kind: 'manage', label: 'Manage' },
   take_over_site: { kind: 'site_takeover', label: 'Make this site active' },
@@ -51,7 +51,7 @@ export function AdviceButtons({ advice, cluster }: { advice: Advice; cluster: st
   return (
     <>
       {subjects.map((subject) => (
-        <ActionButton key={subject} {...action} cluster={cluster} subject={subject}>
+        <ActionButton key={subject} cluster={cluster} {...action} subject={subject}>
           {label}
           {subject && ' '}
           <Name>{subject}</Name>

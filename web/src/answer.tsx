@@ -4,9 +4,9 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { ActionButton } from './acting';
 import { useSettledAdvice } from './advice';
-import type { ApiError } from './api';
+import { type ApiError, onServer } from './api';
 import { capital, isTime, time } from './format';
-import { type Live, type Overview, clustersOf } from './live';
+import { type LastAnswer, type Live, type Overview, clustersOf } from './live';
 import { useOtherNodes } from './nodes';
 import { Pauses } from './notices';
 import { Warnings } from './preview';
@@ -49,7 +49,7 @@ export function Banner({ live, path }: { live: Live<Overview>; path: ComponentCh
             {hasLost && answer?.possible === 'yes' && ', but transactions were lost'}
           </h1>
         </div>
-        {live.lost && <Lost error={live.lost} at={live.at} nodes={nodes} />}
+        {live.lost && <Lost error={live.lost} last={live.last} nodes={nodes} />}
         {data && answer && <Lines answer={answer} data={data} isCalm={look === 'is-ok'} />}
       </div>
     </div>
@@ -166,13 +166,21 @@ function Details({ answer }: { answer: Answer }): JSX.Element {
   );
 }
 
-function Lost({ error, at, nodes }: { error: ApiError; at: number | undefined; nodes: NodeStatus[] }): JSX.Element {
+function Lost({
+  error,
+  last,
+  nodes,
+}: {
+  error: ApiError;
+  last: LastAnswer | undefined;
+  nodes: NodeStatus[];
+}): JSX.Element {
   return (
     <Facts
       of={[
         ['Cause', <>{prose(error.message)} This page tries again by itself.</>],
-        ['Last answer', at === undefined ? 'None since this page was opened.' : <Since at={at} />],
-        ['Data below', at !== undefined && <>From {time(at)}&nbsp;UTC.</>],
+        ['Last answer', last ? <Since at={last.arrived} /> : 'None since this page was opened.'],
+        ['Data below', last && <>From {time(onServer(last.dataAt))}&nbsp;UTC.</>],
         [
           'Who acts',
           <>

@@ -18,14 +18,19 @@ export const isTransient = (error: unknown): boolean =>
 
 let offset = 0; // the clock of the server minus that of the browser, in ms
 
-/** The present time on the clock of the server. */
-export const now = (): number => Date.now() + offset;
+/** Converts a time of the browser's clock to that of the server. */
+export const onServer = (at: number): number => at + offset;
 
-/** Corrects now(). The header has whole seconds, so smaller differences are ignored. */
-export function readClock(response: Response): void {
+/** The present time on the clock of the server. */
+export const now = (): number => onServer(Date.now());
+
+/** Corrects now(). The header has whole seconds, and was written at any time since the request. */
+export function readClock(response: Response, asked: number): void {
   const date = Date.parse(response.headers.get('Date') ?? '');
-  const difference = date - Date.now();
-  offset = Math.abs(difference) < 2000 || Number.isNaN(difference) ? 0 : difference;
+  if (Number.isNaN(date)) return;
+  const [least, most] = [date - Date.now(), date + 1000 - asked];
+  const fits = (known: number): boolean => known > least - 1000 && known < most + 1000;
+  offset = [offset, 0].find(fits) ?? (least + most) / 2;
 }
 
 export async function fail(response: Response): Promise<never> {
@@ -100,8 +105,9 @@ export async function preview<M extends Method, P extends Route<M>>(
   const signals = [signal ?? [], method === 'get' ? AbortSignal.timeout(readTime) : []].flat();
   const init = { method: method.toUpperCase(), headers, body: JSON.stringify(body), signal: AbortSignal.any(signals) };
   try {
+    const asked = Date.now();
     const response = await fetch(urlOf(route, parameters), init);
-    readClock(response);
+    readClock(response, asked);
     if (!response.ok) await fail(response);
     const reply = response.status === 204 ? undefined : await response.json();
     return { reply, plan: response.headers.get(planHeader) ?? '' };

@@ -124,7 +124,7 @@ export function Dialog(props: Props): JSX.Element {
         <div class="outcome" role="status" tabIndex={0}>
           {!isCurrent && phase.is !== 'done' && (
             <p>
-              <Status tone="unknown">The node does not answer.</Status>{' '}
+              <Status tone="unknown">This page has no current data.</Status>{' '}
               {phase.is === 'running' ? 'The change may have started.' : 'This plan may be old.'}
             </p>
           )}

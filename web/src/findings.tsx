@@ -60,7 +60,11 @@ export function Findings({ cluster }: { cluster: Cluster }): JSX.Element {
                   By <Name>{downtime.by}</Name>.{' '}
                 </>
               )}
-              {downtime.reason && <Name>{downtime.reason}</Name>}
+              {downtime.reason && (
+                <>
+                  Reason: <Name>{downtime.reason}</Name>
+                </>
+              )}
             </p>
             <p class="buttons">
               <ServiceButtons cluster={cluster} server={downtime.server} />

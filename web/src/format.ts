@@ -46,10 +46,11 @@ export function time(at: string | number): string {
   const date = new Date(at);
   if (day.format(date) === day.format(now()) && Math.abs(now() - date.getTime()) < 86_400_000)
     return clock.format(date);
-  return `${date0(date)}, ${short.format(date)}`;
+  return `${dateOf(date)}, ${short.format(date)}`;
 }
 
-function date0(date: Date): string {
+/** "21 Dec", with the year if that is not this one. */
+export function dateOf(date: Date): string {
   const old = date.getUTCFullYear() !== new Date(now()).getUTCFullYear();
   return (old ? dayAndYear : day).format(date);
 }
@@ -60,12 +61,6 @@ export const minute = (at: string): string => `${dayAndYear.format(new Date(at))
 export function exact(at: string): string {
   const date = new Date(at);
   return `${clock.format(date)}.${String(date.getUTCMilliseconds()).padStart(3, '0')}`;
-}
-
-/** The age of a time in words, or its date if it is old: "6 min ago", "21 Dec". */
-export function ago(at: string): string {
-  const age = Math.max(0, (now() - Date.parse(at)) / 1000);
-  return age < 86_400 ? `${duration(age)} ago` : date0(new Date(at));
 }
 
 export const plural = (n: number, one: string, many = `${one}s`): string =>

@@ -6,9 +6,15 @@ import { navigate } from './router';
 import { openStream, type StreamEvent } from './stream';
 import type { ClusterStatus as Cluster, Fleet, FleetChange, ClusterRow as Row } from './types';
 
+/** Times on the clock of the browser. */
+export interface LastAnswer {
+  arrived: number;
+  dataAt: number; // earlier if the answer was late
+}
+
 export interface Live<T> {
   data?: T; // absent while current: the API does not know the cluster
-  at?: number; // when the node last confirmed the data; only while they are not current
+  last?: LastAnswer; // only while the data are not current
   isCurrent: boolean;
   lost?: ApiError; // neither current nor lost: the page connects
 }
@@ -23,28 +29,35 @@ export const clustersOf = (data: Overview | undefined): (Row | Cluster)[] =>
 export const changes = new EventTarget();
 
 const maxAge = 2500; // of data that look current
+const maxDelay = maxAge / 2; // after a later answer, the data would expire before the next one
 
-/** The last data of a stream, and when they were confirmed, by the clock of the browser. */
-interface Kept<T> {
+/** The last data of a stream. The times are 0 before the first answer. */
+interface Kept<T> extends LastAnswer {
   data?: T;
-  heard: number;
+  expires: number;
 }
+
+const nothing = { arrived: 0, dataAt: 0, expires: 0 };
+
+// A follower is also silent while it waits for the leader. The page cannot tell these apart.
+const silence = (): ApiError =>
+  new ApiError(0, `No current data from ${location.host}. That node, the leader or the network is slow or has failed.`);
 
 // These outlast a page, so that the next one knows the age of what it shows.
 const kept = new Map<string, Kept<unknown>>();
 let failure: ApiError | undefined;
 
 function stateOf<T>(path: string): Live<T> {
-  const { data, heard = 0 } = (kept.get(path) ?? {}) as Partial<Kept<T>>;
-  if (!failure && Date.now() - heard < maxAge) return { data, isCurrent: true };
-  return { data, at: heard ? now() - (Date.now() - heard) : undefined, isCurrent: false, lost: failure };
+  const { data, arrived, dataAt, expires } = (kept.get(path) ?? nothing) as Kept<T>;
+  if (!failure && Date.now() < expires) return { data, isCurrent: true };
+  return { data, last: arrived ? { arrived, dataAt } : undefined, isCurrent: false, lost: failure };
 }
 
 type Apply<T> = (old: T | undefined, event: StreamEvent) => T | undefined;
 
 /** Keeps the data of a stream and their age, until the returned function is called. */
 function follow<T>(path: string, apply: Apply<T>, redraw: () => void): () => void {
-  const last = (kept.get(path) ?? { heard: 0 }) as Kept<T>;
+  const last = (kept.get(path) ?? { ...nothing }) as Kept<T>;
   kept.set(path, last);
   const opened = Date.now();
   let timer = 0;
@@ -57,16 +70,20 @@ function follow<T>(path: string, apply: Apply<T>, redraw: () => void): () => voi
   };
   const checkAge = (): void => {
     clearTimeout(timer);
-    const left = (shown.isCurrent ? last.heard : Math.max(last.heard, opened)) + maxAge - Date.now();
+    const left = (shown.isCurrent ? last.expires : Math.max(last.dataAt, opened) + maxAge) - Date.now();
     if (left > 0) timer = window.setTimeout(checkAge, left);
-    else failure ??= new ApiError(0, `No answer from ${location.host}`);
+    else failure ??= silence();
     show();
   };
   const confirm = (at: number): void => {
-    last.heard = Math.max(last.heard, at);
-    if (failure && Date.now() - at < maxAge) {
+    last.arrived = Date.now();
+    last.dataAt = Math.max(last.dataAt, at);
+    if (last.arrived - at < maxDelay || stateOf(path).isCurrent) {
+      last.expires = last.dataAt + maxAge;
+      if (failure) changes.dispatchEvent(new Event('return'));
       failure = undefined;
-      changes.dispatchEvent(new Event('return'));
+    } else if (failure) {
+      failure = silence(); // an earlier cause no longer applies
     }
     checkAge();
   };

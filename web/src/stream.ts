@@ -55,15 +55,15 @@ export function openStream(path: () => string, on: Handlers): { stop(): void } {
     watch(connectTime);
     const asked = Date.now();
     const response = await fetch(path(), { headers: { Accept: 'text/event-stream' }, signal: control.signal });
-    readClock(response);
+    readClock(response, asked);
     if (!response.ok || !response.body) await fail(response);
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     let answered = false;
     for (let rest = ''; ; ) {
-      const { done, value } = await reader.read();
-      // A node ends the stream when the leader changes, and after one event if there is no leader.
-      if (done && answered) return;
-      if (done) throw new ApiError(0, `${location.host} closed the connection`);
+      // A stream ends after one event if there is no leader, and breaks if the leader changes or
+      // fails. Only the next request shows whether this node still answers.
+      const { done, value } = await reader.read().catch(() => ({ done: true, value: '' }));
+      if (done) return;
       watch(silence);
       // A node that was frozen can answer with what it knew before, so the first event is as old as the request.
       const at = answered ? Date.now() : asked;

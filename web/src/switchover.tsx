@@ -13,13 +13,13 @@ import { stepName } from './timeline';
 import type { ClusterStatus as Cluster, Preparation, RecoveryReply, Refusal } from './types';
 import { Facts, Name, Status, prose } from './ui';
 
-export function ChangePrimaryDialog({ cluster, kind, subject: wish, close }: ActionProps): JSX.Element {
+export function ChangePrimaryDialog({ cluster, kind, subject: wish, option, close }: ActionProps): JSX.Element {
   const [to, setTo] = useState(wish);
   const [reason, setReason] = useState('');
   const failover = kind === 'failover';
   const route = `/v1/clusters/{cluster}/${failover ? 'failover' : 'switchover'}` as const;
   const path = { cluster: cluster.name };
-  const [force, setForce] = useState(failover);
+  const [force, setForce] = useState(failover || option === 'force');
   const [overridable, setOverridable] = useState<Refusal[]>([]); // what force overrides
   const [throttle, setThrottle] = useState(false);
   const choice = { kind, to: to || undefined, force, may_catch_up: !force, by };

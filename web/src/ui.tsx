@@ -1,8 +1,8 @@
 // Small components that all pages use.
 import { createContext, type ComponentChildren, type JSX } from 'preact';
 import { useContext, useEffect, useRef, useState } from 'preact/hooks';
-import { ago, duration, isTime, sentence, time } from './format';
-import { now } from './api';
+import { dateOf, duration, isTime, sentence, time } from './format';
+import { now, onServer } from './api';
 import type { Loaded } from './load';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'paused' | 'unknown' | 'info';
@@ -59,54 +59,44 @@ export function Title({ children }: { children: string }): JSX.Element {
   );
 }
 
-const ticks = new Set<() => void>();
-let ticker = 0;
-function runTicker(): void {
-  const needed = ticks.size > 0 && !document.hidden;
-  if (needed && !ticker) {
-    ticker = window.setInterval(() => ticks.forEach((tick) => tick()), 5000);
-  } else if (!needed) {
-    clearInterval(ticker);
-    ticker = 0;
-  }
-}
-document.addEventListener('visibilitychange', () => {
-  if (!document.hidden) ticks.forEach((tick) => tick());
-  runTicker();
-});
+/** A time of the API, or a number from the browser's clock, whose correction can change. */
+type Moment = string | number;
 
-/** Draws a component again every 5 s while the page is visible. */
-function useTicks(): void {
+const serverTime = (at: Moment): number => (typeof at === 'string' ? Date.parse(at) : onServer(at));
+
+/** Returns the age of a time in seconds. It draws the component again when that age is out of date. */
+function useAge(at: Moment): number {
   const [, setCount] = useState(0);
+  const age = Math.max(0, now() - serverTime(at));
   useEffect(() => {
-    const tick = (): void => setCount((n) => n + 1);
-    ticks.add(tick);
-    runTicker();
+    const redraw = (): void => setCount((n) => n + 1);
+    const step = age < 120_000 ? 1000 : 30_000; // minutes are rounded
+    const timer = setTimeout(redraw, step - (age % step || 0));
+    document.addEventListener('visibilitychange', redraw); // a browser delays the timers of a hidden page
     return () => {
-      ticks.delete(tick);
-      runTicker();
+      clearTimeout(timer);
+      document.removeEventListener('visibilitychange', redraw);
     };
-  }, []);
+  });
+  return age < 1000 ? age / 1000 : Math.floor(age / 1000);
 }
 
+/** "6 min ago", or the date of an old time. */
 export function Ago({ at }: { at: string }): JSX.Element {
-  useTicks();
+  const age = useAge(at);
   return (
     <time dateTime={at} title={`${time(at)} UTC`}>
-      {ago(at)}
+      {age < 86_400 ? `${duration(age)} ago` : dateOf(new Date(at))}
     </time>
   );
 }
 
 /** "03:08:15 UTC (6 min)" */
-export function Since({ at }: { at: string | number }): JSX.Element {
-  useTicks();
-  return (
-    <span>
-      {time(at)}&nbsp;UTC ({duration(Math.max(0, (now() - new Date(at).getTime()) / 1000))})
-    </span>
-  );
-}
+export const Since = ({ at }: { at: Moment }): JSX.Element => (
+  <span>
+    {time(serverTime(at))}&nbsp;UTC ({duration(useAge(at))})
+  </span>
+);
 
 export const Time = ({ at }: { at: string | undefined }): JSX.Element =>
   isTime(at) ? <time dateTime={at}>{time(at)}</time> : <span class="muted">not known</span>;
