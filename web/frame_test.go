@@ -1,35 +1,13 @@
 package web_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/advice"
 )
-
-// Each advice whose command sends a request to the API has a button or a link, on each finding.
-func TestEachAdviceOffersItsAction(t *testing.T) {
-	isOnlyInCLI := map[advice.Kind]bool{advice.OpenProxy: true} // it works without the API
-	m := serve(t, partly())
-	p := open(t, m, "/ui/clusters/orders", desktop)
-	for _, info := range advice.Kinds() {
-		if !strings.HasPrefix(info.Command, "remora ") || isOnlyInCLI[info.Kind] {
-			continue
-		}
-		m.set(func(s *state) {
-			c, action := s.clusters["orders"], info.Kind.On("db3:3306")
-			action.Nodes = []string{"node3"}
-			c.Findings = []model.Finding{{Code: model.Code(info.Kind), Actions: advice.Describe("orders", "", action)}}
-			s.clusters["orders"] = c
-		})
-		p.until(fmt.Sprintf(`document.querySelector('.findings .code')?.innerText === %q &&
-			document.querySelector('.findings .do > :is(button, a)')`, "Code "+info.Kind))
-	}
-}
 
 func TestAdviceToForceAFailoverHasToLast(t *testing.T) {
 	m := serve(t, partly())

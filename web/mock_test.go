@@ -3,9 +3,11 @@ package web_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -57,12 +59,27 @@ func (m *mock) requests() string {
 	return strings.Join(m.posted, "\n")
 }
 
+// takeRequests is like requests, but the mock then forgets them.
+func (m *mock) takeRequests() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	list := m.posted
+	m.posted = nil
+	return strings.Join(list, "\n")
+}
+
 func (m *mock) routes() http.Handler {
 	mux := http.NewServeMux()
 	get := func(path, event string, answer func(*state, *http.Request) any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { m.answer(w, r, event, answer) })
 	}
 	get("/v1/fleet", "fleet", func(s *state, _ *http.Request) any { return s.fleet })
+	get("/v1/status", "", func(s *state, _ *http.Request) any { // for the CLI, which must learn of no other node
+		return api.Status{Node: "node1", Leader: "node1", Clusters: slices.Collect(maps.Values(s.clusters))}
+	})
+	get("/v1/clusters/{cluster}/operations", "", func(s *state, r *http.Request) any {
+		return s.clusters[r.PathValue("cluster")].Operations
+	})
 	get("/v1/clusters/{cluster}", "cluster", func(s *state, r *http.Request) any {
 		if c, ok := s.clusters[r.PathValue("cluster")]; ok {
 			return c
@@ -213,6 +230,12 @@ func (m *mock) change(w http.ResponseWriter, r *http.Request) {
 			http.StatusOK,
 			map[string]any{"changes": []map[string]string{{"node": "node1", "description": "add 4 servers to hostgroup 10"}}},
 		)
+	case strings.HasSuffix(path, "/cancel"):
+		write(w, http.StatusOK, api.CancelReply{Recovery: "orders-17", Effect: "writes return to db2:3306"})
+	case strings.HasSuffix(path, "/set-writable"):
+		write(w, http.StatusOK, api.WritableReply{Step: model.Step{Target: "db2:3306", Reason: "it is the primary"}})
+	case strings.HasSuffix(path, "/kv"), strings.HasSuffix(path, "/fix"):
+		write(w, http.StatusOK, struct{}{})
 	case strings.HasSuffix(path, "/pause"):
 		write(w, http.StatusOK, map[string]any{"running": []string{}})
 	default:
@@ -244,6 +267,9 @@ func dryRun(request map[string]any) any {
 		},
 		"plan": []model.Stage{{{Kind: model.FenceProxies, Reason: "the proxies pause writes"}},
 			{{Kind: model.Promote, Target: "db3:3306", Reason: to + " becomes the primary"}}},
+	}
+	if decision, _ := reply["decision"].(map[string]any); request["force"] == true {
+		decision["overridden"] = []model.Refusal{{Rule: "lag", Message: to + " is lagging", Effect: "writes wait longer"}}
 	}
 	if dry, _ := request["dry_run"].(bool); !dry {
 		reply["recovery"] = "orders-16"

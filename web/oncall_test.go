@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +17,7 @@ import (
 
 var laptop = look{1280, 800, false}
 
-// One real fleet with TLS, Consul and clients that write. Each part leaves it healthy.
+// One real fleet with TLS, Consul and clients that write. Each part continues with that fleet.
 func TestADayOnCall(t *testing.T) {
 	s := startSite(t, fleet.Options{HAProxy: true, Policy: "anti_flap: 0s"})
 	load, err := s.Load(t.Context(), lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
@@ -31,6 +32,7 @@ func TestADayOnCall(t *testing.T) {
 	load.Stop()
 	run("one banner", s.oneBanner)
 	run("a frozen sidecar", s.frozenSidecar)
+	run("a frozen leader", s.frozenLeader)
 }
 
 func (s *site) dailyCommands(t *testing.T) {
@@ -55,10 +57,17 @@ func (s *site) dailyCommands(t *testing.T) {
 		p.confirm(replica.Addr + " replicates from " + source.Addr)
 	}
 
+	lab.Must(t, replica.Exec(t.Context(), "STOP REPLICA", "RESET REPLICA ALL"))
+	p.click("Attach " + replica.Addr)
+	p.confirm("Attached " + replica.Addr)
+	p.click("Confirm the data of " + replica.Addr)
+	p.confirm("Confirmed the data of " + replica.Addr)
+
 	p.onServer(replica.Addr, "Drain")
 	p.fill("dialog .field input", "new `disks`")
 	p.confirm(replica.Addr + " is drained")
-	p.within(".findings", "is drained", "new `disks`")
+	p.within(".findings", "is drained", "Reason: new `disks`")
+	p.shoot("drained")
 	p.click("Undrain")
 	p.confirm(replica.Addr + " is in service again")
 
@@ -189,4 +198,18 @@ func (s *site) frozenSidecar(t *testing.T) {
 	p.do(chromedp.KeyEvent(kb.Tab))
 	p.until("document.activeElement.closest('main')")
 	visit(t, s.url(node)+"/ui/recoveries/other-7", laptop).sees("The history has no recovery other-7", "Clients can write")
+}
+
+func (s *site) frozenLeader(t *testing.T) {
+	node := s.follower(t)
+	leader := (node + len(s.Sidecars) - 1) % len(s.Sidecars)
+	p := s.logIn(t, node, "admin", "/ui/", laptop)
+	const nodes = "document.querySelector('.nodes')?.innerText"
+	p.until(nodes + "?.split('Follower').length === 3")
+	banners := p.recordBanners()
+	lab.Must(t, s.Sidecars[leader].Freeze())
+	p.until(fmt.Sprintf("['Leader', 'Silent'].every(word => %s.includes(word)) && !document.querySelector('.is-old')", nodes))
+	lab.Must(t, s.Sidecars[leader].Thaw())
+	t.Logf("the page has shown:\n%s", strings.Join(banners(), "\n"))
+	wantNoBlame(t, banners())
 }
