@@ -82,7 +82,17 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', 'it is fenced'];
   const down = cluster.servers?.some(({ addr, reach }) => addr === writer && reach === 'down');
-  return [down ? 'warn' : 'ok', down ? writerDown : current, `writes to ${writer}`];
+  const text = isStandby(cluster) ? 'sends no writes to this site' : `writes to ${writer}`;
+  return [down ? 'warn' : 'ok', down ? writerDown : current, text];
+}
+
+/** The writer in the route of a standby is its top server, which gets no writes. */
+const isStandby = ({ site }: Cluster): boolean => site?.state === 'standby';
+
+/** The server at which the line of a proxy ends; empty for no line. */
+function targetOf(proxy: Proxy, cluster: Cluster): string {
+  const isClosed = proxy.process_ended || proxy.cutoff_method || proxy.mode === 'fenced';
+  return isClosed || isStandby(cluster) ? '' : (proxy.writer ?? '');
 }
 
 const many = 8; // with more proxies, those that are up to date share one box
@@ -95,7 +105,7 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
   return (
     <ul aria-labelledby="h-proxies">
       {grouped && (
-        <li class={`box tone-${good[0]!.state[0]}`} data-writer={cluster.primary}>
+        <li class={`box tone-${good[0]!.state[0]}`} data-writer={targetOf(good[0]!.proxy, cluster)}>
           <b>{plural(good.length, 'proxy', 'proxies')}</b> <Status tone={good[0]!.state[0]}>{good[0]!.state[1]}</Status>
           <small>each {good[0]!.state[2]}</small>
           <details>
@@ -108,9 +118,7 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
         <li
           key={proxy.node}
           class={`box tone-${tone}`}
-          data-writer={
-            proxy.process_ended || proxy.cutoff_method || proxy.mode === 'fenced' ? '' : (proxy.writer ?? '')
-          }
+          data-writer={targetOf(proxy, cluster)}
           data-bad={tone === 'bad'}>
           <b>
             <Name>{proxy.node}</Name>
