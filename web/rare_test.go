@@ -34,6 +34,10 @@ func TestRareActions(t *testing.T) {
 	_, err := s.Client(0).BeginOperation(ctx, fleet.Cluster, api.OperationRequest{ID: "later",
 		Order: model.Order{Kind: model.ScheduledSwitchover, StartAt: time.Now().Add(time.Hour)}})
 	lab.Must(t, err)
+	p.click("Pause…")
+	p.confirm("is paused")
+	p.click("Resume…")
+	p.confirm("is scheduled")
 	p.click("Cancel…")
 	p.within("dialog", "It will not start.")
 	p.confirm("cancelled")
@@ -57,13 +61,65 @@ func TestRareActions(t *testing.T) {
 	p.confirm("Removed " + primary.Addr)
 }
 
+// Each part causes an outage, and ends it with the button that the advice offers.
+func TestTheAdviceInOutages(t *testing.T) {
+	suite.Long(t, "it starts a fleet of its own")
+	ctx := t.Context()
+	s := startSite(t, fleet.Options{Policy: "rejoin: manual"})
+	primary, _, _ := s.servers(t)
+	p := s.logIn(t, s.follower(t), "admin", clusterPage, laptop)
+
+	p.click("Pause failover")
+	p.confirm("Paused main")
+	lab.Must(t, primary.SetWritable(ctx, false))
+	p.click("Make the primary writable…")
+	p.confirm(primary.Addr + " is writable")
+	p.click("Resume failover")
+	p.confirm("Ended the pause")
+
+	p.onServer(primary.Addr, "Start downtime")
+	p.confirm("Started 1h of downtime")
+	lab.Must(t, primary.Kill())
+	p.click("End the downtime of " + primary.Addr)
+	p.confirm("Ended the downtime")
+	p.sees("Failover to ", "Clients of main can write")
+	lab.Must(t, primary.Start(ctx))
+	p.click("Rejoin " + primary.Addr)
+	p.confirm(primary.Addr + " is a replica again")
+
+	primary, _, _ = s.servers(t)
+	lab.Must(t, primary.Kill())
+	p.within(".answer", "Allow failover now")
+	p.click("Allow failover now")
+	p.confirm("Acknowledged all recoveries")
+	p.sees("Clients of main can write")
+}
+
+func TestCancellingAFailoverInTheBrowser(t *testing.T) {
+	suite.Long(t, "it starts a fleet of its own")
+	ctx := t.Context()
+	s := startSiteWithTriggers(t, fleet.Options{Policy: "anti_flap: 0s"})
+	primary, first, second := s.servers(t)
+	p := s.logIn(t, s.follower(t), "operate", clusterPage, laptop)
+
+	for _, replica := range []*lab.Server{first, second} {
+		lab.Must(t, replica.Exec(ctx, "SET sql_log_bin=0",
+			"CREATE TRIGGER lab.pace BEFORE INSERT ON lab.writes FOR EACH ROW SET @x = SLEEP(20)"))
+	}
+	lab.Must(t, primary.Exec(ctx, "INSERT INTO lab.writes VALUES (900, 1)"))
+	lab.Must(t, primary.Freeze())
+	p.sees("Follow the recovery")
+	lab.Must(t, primary.Thaw())
+	p.click("Cancel the failover")
+	p.confirm("Cancelled main-")
+	p.sees("Clients of main can write")
+	p.click("Resume failover")
+	p.confirm("Ended the pause")
+}
+
 func TestAThrottledSwitchoverInTheBrowser(t *testing.T) {
 	suite.Long(t, "a replica has to fall behind")
-	if lab.DefaultFlavor() != lab.MariaDB {
-		t.Skip("only MariaDB runs triggers on a replica")
-	}
-	s := startSite(t, fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true,
-		ExtraArgs: []string{"--slave-run-triggers-for-rbr=YES"}}}})
+	s := startSiteWithTriggers(t, fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}})
 	_, slow, other := s.servers(t)
 	lab.Must(t, slow.Exec(t.Context(), "SET sql_log_bin=0",
 		"CREATE TRIGGER lab.pace BEFORE INSERT ON lab.writes FOR EACH ROW SET @x = SLEEP(IF(@@read_only, 0.08, 0))"))
@@ -79,4 +135,14 @@ func TestAThrottledSwitchoverInTheBrowser(t *testing.T) {
 	p.within("dialog .main", slow.Addr)
 	p.shoot("throttled")
 	p.sees(slow.Addr + " is the new primary")
+}
+
+// startSiteWithTriggers starts a fleet in which a trigger can slow down a replica.
+func startSiteWithTriggers(t *testing.T, opts fleet.Options) *site {
+	t.Helper()
+	if lab.DefaultFlavor() != lab.MariaDB {
+		t.Skip("only MariaDB runs triggers on a replica")
+	}
+	opts.Topology.Server.ExtraArgs = []string{"--slave-run-triggers-for-rbr=YES"}
+	return startSite(t, opts)
 }
