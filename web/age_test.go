@@ -43,7 +43,8 @@ func serveUntilFault(t *testing.T, fault func(w http.ResponseWriter, r *http.Req
 	return m, strike
 }
 
-// recordBanners returns a function that lists each state of the connection and the banner since now.
+// recordBanners returns a function that lists each state of the connection and the banner since
+// now.
 func (p *tab) recordBanners() func() []string {
 	p.t.Helper()
 	eval[bool](p, `(() => {
