@@ -56,7 +56,7 @@ func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	}
 
 	// Another cluster is added with a hostgroup that serves a server of the first one.
-	shop, err := f.Lab.Topology(ctx, lab.Spec{Name: "shop", Servers: 1})
+	shop, err := f.Lab.Topology(ctx, fleet.AsInTheTutorial(lab.Spec{Name: "shop", Servers: 2}))
 	must(t, err)
 	must(t, routeTo(ctx, f.Proxies[0], 30, r.To))
 	remora(t, ctx, f, "", strings.Fields("cluster add shop --writer-hostgroup 30 --reader-hostgroup 40 --seed "+
