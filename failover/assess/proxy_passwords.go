@@ -3,6 +3,7 @@ package assess
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -19,10 +20,14 @@ func (c *Cluster) DescribeWrongPassword(a topology.Addr) *reason.Reason {
 		all := s.LoginFailures.Applications
 		for _, w := range all {
 			isOfCluster := slices.Contains(p.Users, w.User) || slices.Contains(p.RuleUsers, w.User)
-			if w.Server == a && isOfCluster && !c.isObsoleteUser(&p, all, w.User) {
-				return reason.Newf("%s does not accept the password of the user %s that ProxySQL on %s has in mysql_users",
-					a, w.User, s.Node)
+			if w.Server != a || !isOfCluster || c.isObsoleteUser(&p, all, w.User) {
+				continue
 			}
+			failsOnPrimary := a != c.PrimaryAddr && slices.ContainsFunc(all, func(o topology.WrongPassword) bool {
+				return o.Server == c.PrimaryAddr && o.User == w.User
+			})
+			return reason.Newf("%s does not accept the password of the user %s that ProxySQL on %s has in mysql_users%s",
+				a, w.User, s.Node, phrase.When(failsOnPrimary, ". Neither does the primary, so only old connections work"))
 		}
 	}
 	return nil

@@ -116,11 +116,12 @@ var shared = []Subject{
 	{
 		Finding: "ApplicationCannotLogIn", Rule: "users", IsWaivable: true,
 		RefusalTitle: "An application user cannot log in to SUBJECT",
-		Meaning: "A ProxySQL user can log in to the primary but not to one of the other servers. The server that " +
-			"rejects the login receives no reads, and Remora prefers other candidates for promotion. If Remora had " +
-			"to promote such a server, the finding names the new primary.",
-		Remedy: "If the account is missing or locked on the server, create or unlock it. If the account's " +
-			"authentication plugin is not loaded, load the plugin.",
+		Meaning: "A server would refuse a new connection of a ProxySQL user. Connections in the pool can hide this. " +
+			"Remora prefers other candidates for promotion, and a replica that lacks the account receives no reads. If " +
+			"Remora had to promote such a server, the finding names the new primary.",
+		Remedy: "If the password has changed, correct it in mysql_users of each ProxySQL, and run LOAD MYSQL USERS TO " +
+			"RUNTIME. If the server requires TLS, set use_ssl=1 in mysql_servers, and load that too. Otherwise create or " +
+			"unlock the account on the server, or load its authentication plugin.",
 		Effect: "these users cannot write until their accounts are corrected",
 	},
 	{
