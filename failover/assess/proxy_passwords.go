@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -9,33 +10,43 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
+// DescribeFailingLogins names a reason why a proxy could not log in to a server as its writer; nil
+// if none is known.
+func (c *Cluster) DescribeFailingLogins(a topology.Addr) *reason.Reason {
+	why := cmp.Or(c.DescribeRefusedUsers(a), c.DescribeMissingTLS(a))
+	for n := range c.Snapshot.Proxies {
+		why = cmp.Or(why, c.DescribeWrongPassword(&c.Snapshot.Proxies[n], a))
+	}
+	return why
+}
+
 // DescribeWrongPassword names a user in service whose password in a proxy a server does not accept;
 // nil if there is none. Connections in the pool hide this until a new one is needed.
-func (c *Cluster) DescribeWrongPassword(a topology.Addr) *reason.Reason {
-	for _, s := range c.Snapshot.Sidecars {
-		p, hasProxy := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == s.Node })
-		if s.LoginFailures == nil || !hasProxy {
+func (c *Cluster) DescribeWrongPassword(p *topology.Proxy, a topology.Addr) *reason.Reason {
+	s, _ := xslices.Find(c.Snapshot.Sidecars, func(s topology.Sidecar) bool { return s.Node == p.Node })
+	if s.LoginFailures == nil {
+		return nil
+	}
+	all := s.LoginFailures.Applications
+	for _, w := range all {
+		isOfCluster := slices.Contains(p.Users, w.User) || slices.Contains(p.RuleUsers, w.User)
+		if w.Server != a || !isOfCluster {
 			continue
 		}
-		all := s.LoginFailures.Applications
-		for _, w := range all {
-			isOfCluster := slices.Contains(p.Users, w.User) || slices.Contains(p.RuleUsers, w.User)
-			if w.Server != a || !isOfCluster || c.isObsoleteUser(&p, all, w.User) {
-				continue
-			}
-			failsOnPrimary := a != c.PrimaryAddr && slices.ContainsFunc(all, func(o topology.WrongPassword) bool {
-				return o.Server == c.PrimaryAddr && o.User == w.User
-			})
+		ofUser := xslices.Filter(all, func(o topology.WrongPassword) bool { return o.User == w.User })
+		failsOnPrimary := slices.ContainsFunc(ofUser, func(o topology.WrongPassword) bool { return o.Server == c.PrimaryAddr })
+		if !failsOnPrimary || c.isStillNeeded(p, ofUser) { // otherwise the user may be obsolete
 			return reason.Newf("%s does not accept the password of the user %s that ProxySQL on %s has in mysql_users%s",
-				a, w.User, s.Node, phrase.When(failsOnPrimary, ". Neither does the primary, so only old connections work"))
+				a, w.User, p.Node, phrase.When(failsOnPrimary && a != c.PrimaryAddr,
+					". Neither does the primary, so only old connections work"))
 		}
 	}
 	return nil
 }
 
-// isObsoleteUser reports whether a user cannot log in to the primary either, and nothing shows that
-// a client needs it.
-func (c *Cluster) isObsoleteUser(p *topology.Proxy, all []topology.WrongPassword, user string) bool {
-	isIdle := slices.Contains(all, topology.WrongPassword{Server: c.PrimaryAddr, User: user})
-	return isIdle && !slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == c.PrimaryAddr })
+// isStillNeeded reports whether a user that cannot log in has old sessions, or may be the cause of
+// failed connections.
+func (c *Cluster) isStillNeeded(p *topology.Proxy, ofUser []topology.WrongPassword) bool {
+	return slices.ContainsFunc(ofUser, func(w topology.WrongPassword) bool { return w.HasSessions }) ||
+		slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == c.PrimaryAddr })
 }

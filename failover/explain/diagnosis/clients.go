@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -160,12 +159,16 @@ func writerFailure(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, a
 		return nil, nil
 	}
 	cause = reason.New(phrase.Sentence(describeProxyFailure(p, x)))
-	switch users := cmp.Or(c.DescribeRefusedUsers(c.PrimaryAddr), c.DescribeWrongPassword(c.PrimaryAddr)); {
+	switch users := c.DescribeRefusedUsers(c.PrimaryAddr); {
 	case x.Lagged:
 		return cause, []advice.Action{readAt(shunnedPage, p.Node).Saying("check max_replication_lag of the writer hostgroup")}
 	case users != nil:
 		return reason.New(cause.String() + " " + phrase.Sentence(users.String())),
 			[]advice.Action{advice.RepairAccount.On(c.PrimaryAddr)}
+	}
+	if why := c.DescribeWrongPassword(&p, c.PrimaryAddr); why != nil {
+		return reason.Newf("%s %s", cause, phrase.Sentence(why.String())),
+			[]advice.Action{readAt(proxyUsersPage, p.Node).Saying("correct the password in mysql_users, and load it to runtime")}
 	}
 	if why := c.DescribeMissingTLS(c.PrimaryAddr); why != nil {
 		return reason.Newf("%s %s", cause, phrase.Sentence(why.String())),

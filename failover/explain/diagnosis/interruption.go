@@ -25,7 +25,7 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 	}
 	// The interruption has not ended while clients cannot log in. After a
 	// failover they may also miss a database.
-	refusesUsers := c.DescribeRefusedUsers(in.To) != nil || describeUsersAtRisk(c, in.From, in.To) != nil
+	refusesUsers := c.DescribeFailingLogins(in.To) != nil || describeUsersAtRisk(c, in.From, in.To) != nil
 	lacksData := in.Kind == model.KindFailover && c.MissingDatabase(in.To, in.From) != ""
 	if !all || refusesUsers || lacksData {
 		opened = time.Time{}

@@ -30,6 +30,7 @@ const (
 	takeoverPage    = "docs/optional/standby.md#take-over"
 	unappliedPage   = "docs/optional/standby.md#an-unapplied-relay-log"
 	repairPage      = "docs/reference/messages.md#repairfailing"
+	proxyUsersPage  = "docs/operate/proxies.md#change-users-and-rules"
 	serversPage     = "docs/operate/servers.md"
 )
 

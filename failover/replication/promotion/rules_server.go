@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -15,7 +14,7 @@ import (
 )
 
 func refusesUsers(s *selection, x *Candidate) *reason.Reason {
-	return cmp.Or(s.DescribeRefusedUsers(x.Addr), s.DescribeMissingTLS(x.Addr), s.DescribeWrongPassword(x.Addr))
+	return s.DescribeFailingLogins(x.Addr)
 }
 
 // These promotion rules are about the server itself, its settings, and the policy.
