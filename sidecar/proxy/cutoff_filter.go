@@ -93,7 +93,7 @@ func (r filterMethod) resolve(ctx context.Context, servers []topology.Addr) (pee
 		before := len(peers)
 		for _, text := range answers[n] {
 			if ip, err := netip.ParseAddr(text); err == nil {
-				peers = append(peers, netip.AddrPortFrom(ip.Unmap().WithZone(""), uint16(s.Port()))) //nolint:gosec // a port
+				peers = append(peers, netip.AddrPortFrom(ip.Unmap().WithZone(""), uint16(s.Port())))
 			}
 		}
 		if len(peers) == before {
