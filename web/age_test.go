@@ -43,7 +43,7 @@ func serveUntilFault(t *testing.T, fault func(w http.ResponseWriter, r *http.Req
 	return m, strike
 }
 
-// recordBanners returns a function that lists each state of the connection and the banner since now.
+// recordBanners returns a function that lists each state that the banner has had since this call.
 func (p *tab) recordBanners() func() []string {
 	p.t.Helper()
 	eval[bool](p, `(() => {
