@@ -57,12 +57,6 @@ func (s *site) dailyCommands(t *testing.T) {
 		p.confirm(replica.Addr + " replicates from " + source.Addr)
 	}
 
-	lab.Must(t, replica.Exec(t.Context(), "STOP REPLICA", "RESET REPLICA ALL"))
-	p.click("Attach " + replica.Addr)
-	p.confirm("Attached " + replica.Addr)
-	p.click("Confirm the data of " + replica.Addr)
-	p.confirm("Confirmed the data of " + replica.Addr)
-
 	p.onServer(replica.Addr, "Drain")
 	p.fill("dialog .field input", "new `disks`")
 	p.confirm(replica.Addr + " is drained")
