@@ -218,9 +218,17 @@ func (t *decider) drain() Action {
 	a := t.enter(model.PhaseDraining)
 	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
 		a.Change.Drain = &model.Downtime{Server: t.server.Addr, By: t.op.By, Operation: t.op.ID,
-			Reason: cmp.Or(t.op.Reason, t.op.String()), WasStopped: t.server.Record.Held.Any()}
+			Reason: t.drainReason(), WasStopped: t.server.Record.Held.Any()}
 	}
 	return a
+}
+
+// drainReason says why a server is drained. A drain is not its own reason.
+func (t *decider) drainReason() string {
+	if t.op.Kind == model.DrainServer {
+		return t.op.Reason
+	}
+	return cmp.Or(t.op.Reason, t.op.String())
 }
 
 // refuseStop returns the reason why the server must not be stopped now.
@@ -296,7 +304,7 @@ func (t *decider) draining() Action {
 func (t *decider) finishDrain() Action {
 	a := t.enter(model.PhaseDone)
 	if d := *t.Downtime(t.server.Addr); d.IsDrain() && !isDrainOf(&t.op, &d) {
-		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, cmp.Or(t.op.Reason, t.op.String())
+		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, t.drainReason()
 		a.Change.Drain = &d
 	}
 	return a
