@@ -66,7 +66,7 @@ func TestNothingLeaksByDefault(t *testing.T) {
 	eventually(t, ctx, "the error in a webhook", func() (bool, string) {
 		events = ""
 		delivered.Range(func(body, _ any) bool { events += body.(string); return true })
-		return strings.Contains(events, "1062"), events
+		return strings.Contains(events, "error 1062"), events
 	})
 
 	texts := answersFor(t, ctx, f, "read", done)
