@@ -20,10 +20,12 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader/cloning"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 // inventoryTime limits the examination of servers before an operation.
@@ -91,6 +93,12 @@ func (ctl *Controller) awaitOperation(ctx context.Context, op model.Operation) (
 	return op, nil
 }
 
+// awaitProxiesBehind waits for a moment, and returns true, if a request should be planned again.
+// The proxies are behind after each change of the readers, see [recovery.Preparer.AwaitReady].
+func awaitProxiesBehind(ctx context.Context, no *model.Refusal, began time.Time) bool {
+	return no.Rule == model.RuleProxies && time.Since(began) < recovery.MaxBehind && async.Sleep(ctx, recovery.BehindPoll)
+}
+
 // beginAfterPreflight is [Controller.BeginOperation] for the kinds that depend on all servers.
 func (ctl *Controller) beginAfterPreflight(ctx context.Context, r api.OperationRequest) (model.Operation, error) {
 	o := ctl.operations
@@ -100,6 +108,10 @@ func (ctl *Controller) beginAfterPreflight(ctx context.Context, r api.OperationR
 	ctl.Tests.TestNow(ctx, ctl.cluster)
 	c, unread := ctl.readAll(ctx, nil)
 	op, no := operation.Plan(c, r.Order, o.now())
+	for began := time.Now(); no != nil && awaitProxiesBehind(ctx, no, began); {
+		c = ctl.assessed()
+		op, no = operation.Plan(c, r.Order, o.now())
+	}
 	var refusals []model.Refusal
 	var prepare func(context.Context) error
 	var site *model.Site

@@ -310,3 +310,16 @@ func TestAScheduledSwitchover(t *testing.T) {
 		})
 	}
 }
+
+// The proxies are behind for a moment after each change of the readers.
+func TestARollingRestartWaitsForAProxyThatIsBehind(t *testing.T) {
+	inWorkshop(t, Options{Seed: 1, SemiSync: true}, nil, func(w *workshop) {
+		thaw := w.strike(Fault{Kind: FreezeProxy, Who: nodeNames[:1]}, 0)
+		w.Wait(3 * time.Second)
+		time.AfterFunc(time.Second, thaw)
+		if err := w.begin(rollingRestart); err != nil {
+			w.t.Fatal(err)
+		}
+		w.settled(model.OperationSucceeded)
+	})
+}
