@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -38,7 +37,10 @@ func (x *Addition) CheckOrigin() ([]model.Refusal, error) {
 func (x *Addition) checkOrigin(list *refusals) {
 	t := &x.Target
 	if source := x.foreignSource(); source != "" {
-		list.add(refuse.ForeignSource(t.Addr, source, x.Cluster))
+		list.add(model.RefuseServer(t.Addr, "target", "%s is a replica of %s, which Remora does not know as a server of cluster %s",
+			t.Addr, source, x.Cluster).
+			Advising("check the address. If %s must leave that source, remove it from the other cluster, and run STOP REPLICA and "+
+				"RESET REPLICA ALL for each of its channels", t.Addr))
 		return
 	}
 	data := t.Inventory.Databases
@@ -46,7 +48,9 @@ func (x *Addition) checkOrigin(list *refusals) {
 		return
 	}
 	if why := x.whyNoBackup(); why != nil {
-		list.add(refuse.ForeignData(t.Addr, phrase.Clip(strings.Join(data, ", "), 200), x.Cluster, why))
+		list.add(model.RefuseServer(t.Addr, "last_copy",
+			"%s has data (%s), and is not a backup of cluster %s as far as Remora can tell: %s", t.Addr, phrase.Clip(strings.Join(data,
+				", "), 200), x.Cluster, why).Advising("if nobody needs these data, add --clone, which deletes them"))
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -88,11 +87,15 @@ func CheckUpgrade(servers []Server, series string) (obstacles []model.Refusal, w
 	for _, s := range servers {
 		switch now := s.is.Series; {
 		case compareSeries(series, now) < 0:
-			list.add(refuse.Downgrade(s.Addr, s.is.Version, series))
+			list.add(model.RefuseServer(s.Addr, "version", "%s runs version %s, and cannot be downgraded to %s",
+				s.Addr, s.is.Version, series).Advising("add servers of that version instead"))
 		case !s.mariadb() && compareSeries(now, "8.4") < 0 && compareSeries(series, "8.4") > 0:
-			list.add(refuse.SkippedSeries(s.Addr, s.is.Version))
+			list.add(model.RefuseServer(s.Addr, "version", "%s runs version %s, and cannot skip 8.4", s.Addr, s.is.Version).
+				Advising("upgrade to 8.4 first"))
 		case now != series && s.Variables["innodb_fast_shutdown"] == "2":
-			list.add(refuse.FastShutdown(s.Addr))
+			list.add(model.RefuseServer(s.Addr, "upgrade",
+				"%s would not shut down cleanly, which an upgrade needs, because innodb_fast_shutdown is 2", s.Addr).
+				Advising("run `SET GLOBAL innodb_fast_shutdown = 1`. If the command does that, add --force"))
 			list[len(list)-1].Overridable = true
 		}
 	}
@@ -103,7 +106,8 @@ func CheckUpgrade(servers []Server, series string) (obstacles []model.Refusal, w
 		case len(where) > 0 && check.IsWarning:
 			warnings = append(warnings, phrase.Sentence("In "+series+", "+message))
 		case len(where) > 0:
-			list = append(list, *refuse.UpgradeObstacle(where[0], topology.JoinAddrs(where), message, check.Remedy))
+			list = append(list, *model.RefuseServer(where[0], "upgrade", "on %s, %s", topology.JoinAddrs(where), message).
+				Advising("%s", check.Remedy).Waivable())
 		case isUnknown:
 			warnings = append(warnings, fmt.Sprintf("Remora lacks a privilege for the check %s. Run this yourself: %s",
 				check.Name, check.Query))

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -90,17 +89,20 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	obstacle := func(no *model.Refusal) { found.Obstacles = append(found.Obstacles, *no) }
 	r, err := a.readForPromotion(ctx)
 	if err != nil {
-		obstacle(refuse.SessionCannotRead(a.addr, topology.ErrorText(cause(err))))
+		obstacle(model.RefuseServer(a.addr, "preflight", "a new session cannot read the status of %s: %s",
+			a.addr, topology.ErrorText(cause(err))).Advising("see `remora doctor`"))
 		return found
 	}
 	if err := a.tryQueries(ctx, r); err != nil {
-		obstacle(refuse.PromotionQueryFails(a.addr, topology.ErrorText(err)))
+		obstacle(model.RefuseServer(a.addr, "preflight", "a query that a promotion needs fails on %s: %s",
+			a.addr, topology.ErrorText(err)).Advising("fix the cause of the error"))
 		return found
 	}
 	if grants, err := a.session.QueryOne(ctx, "SHOW GRANTS"); err == nil {
 		found.GainsMostByRelaxing = r.IsMariaDB() && found.Appliers == 1 && accounts.ParseGrants(grants).Has("SUPER")
 		if lacks := accounts.ParseGrants(grants).Lacking(accounts.BasicPrivileges(r)); len(lacks) > 0 {
-			obstacle(refuse.LacksPrivileges(a.addr, phrase.List(lacks)))
+			obstacle(model.RefuseServer(a.addr, "preflight", "Remora's account lacks %s on %s", phrase.List(lacks), a.addr).
+				Advising("grant the privileges that `remora doctor` lists"))
 		}
 	}
 	if err := session.CheckAccount(r.IsMariaDB(), a.cfg.ReplicationUser, a.cfg.ReplicationPassword); err != nil {
@@ -110,7 +112,10 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	}
 	c := r.DefaultChannel()
 	if _, err := a.startStatement(ctx, r, ""); err != nil && c != nil {
-		obstacle(refuse.AccountNotStored(a.addr))
+		obstacle(model.RefuseServer(a.addr, "preflight", "%s has not stored its replication account, and Remora cannot set one",
+			a.addr).
+			Advising("store the account with CHANGE REPLICATION SOURCE, or set mysql.replication_user and add the server to the " +
+				"cluster's `seeds`"))
 	}
 	for _, p := range passwords {
 		if !p.expires.IsZero() {
@@ -121,7 +126,8 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 	if end := certificateEnd(status); !end.IsZero() {
 		found.Expiries = append(found.Expiries, model.Expiry{Subject: "the certificate of " + string(a.addr), At: end})
 		if end.Before(began) && (a.cfg.ReplicationTLS == session.TLSVerify || (c != nil && c.TLS.Verify)) {
-			obstacle(refuse.CertificateExpired(a.addr))
+			obstacle(model.RefuseServer(a.addr, "preflight", "replicas could not connect to %s, because its certificate has expired",
+				a.addr).Advising("renew the certificate"))
 		}
 	}
 	return found

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,7 +14,9 @@ import (
 
 // RefuseObserved is the refusal to change a cluster in observe mode.
 func (c *Cluster) RefuseObserved() model.Refusal {
-	return *refuse.Observed(c.PrimaryAddr, c.Snapshot.Cluster).Proposing(advice.UseOtherTool.Now())
+	return *model.RefuseServer(c.PrimaryAddr, "observed", "cluster %s is in observe mode", c.Snapshot.Cluster).
+		Advising("stop the other failover tool, then run `remora cluster manage %s`", c.Snapshot.Cluster).
+		Proposing(advice.UseOtherTool.Now())
 }
 
 // WasManaged reports whether a proxy shows that Remora has routed an observed cluster with a former
@@ -41,12 +41,13 @@ func (c *Cluster) RefuseInactive() *model.Refusal {
 	change, command := "", resume
 	switch {
 	case !c.IsDead(c.PrimaryAddr): // `remora failover` would replace a primary that works
-		change = say.ResumeAfterMaintenance(resume)
+		change = fmt.Sprintf("when the maintenance is finished, run `%s`", resume)
 	case ofFleet:
-		command = say.FailoverCommand(c.Snapshot.Cluster)
-		change = say.FailOverOrResume(c.Snapshot.Cluster, resume)
+		command = fmt.Sprintf("remora failover %s", c.Snapshot.Cluster)
+		change = fmt.Sprintf("run `remora failover %s` to fail over now. Alternatively, end the pause with `%s`, "+
+			"which also resumes all other clusters", c.Snapshot.Cluster, resume)
 	default:
-		change = say.ResumeOrFailOver(resume, c.Snapshot.Cluster)
+		change = fmt.Sprintf("run `%s` to end the pause, or run `remora failover %s` to fail over now", resume, c.Snapshot.Cluster)
 	}
 	return &model.Refusal{
 		Rule: "paused", Subject: c.PrimaryAddr, Message: fmt.Sprintf("%s is %s", p.Subject(c.Snapshot.Cluster), p),

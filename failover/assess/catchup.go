@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -86,13 +85,13 @@ func (s *Server) applyTimeOf(x *Channel, unapplied uint64, lag time.Duration, is
 	byCount, bySize := timeFor(unapplied, t.ApplyRate), timeFor(x.raw.UnappliedBytes, t.ByteRate)
 	switch {
 	case x.SQL != topology.ThreadYes:
-		t.WhyUnknown = say.ApplierStopped.Reason(s.Addr)
+		t.WhyUnknown = reason.Newf("the SQL thread on %s is stopped", s.Addr)
 	case t.IsStalled():
-		t.WhyUnknown = say.ApplierStalled.Reason(s.Addr, phrase.Duration(t.StalledFor.D()))
+		t.WhyUnknown = reason.Newf("%s has completed no transaction for %s", s.Addr, phrase.Duration(t.StalledFor.D()))
 	case t.BehindFor.D() >= measuredAfter && max(byCount, bySize) > 0:
 		t.Usual, t.Longest, t.IsMeasured = cmp.Or(byCount, bySize), max(byCount, bySize), true
 	case !isLagKnown || lag > time.Second: // the servers count whole seconds
-		t.WhyUnknown = say.SpeedUnmeasured.Reason(s.Addr)
+		t.WhyUnknown = reason.Newf("%s is behind, and its speed has not been measured", s.Addr)
 	}
 	return t
 }

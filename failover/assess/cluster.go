@@ -2,11 +2,11 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -120,12 +120,12 @@ func (c *Cluster) DescribeDowntime(a topology.Addr) *reason.Reason {
 	if d == nil {
 		return nil
 	}
-	words := say.InDowntime(a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
+	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
 	if d.IsDrain() {
-		words = say.Drained(a)
+		words = fmt.Sprintf("%s is drained", a)
 	}
 	if d.By != "" {
-		words += say.SetBy(d.By)
+		words += fmt.Sprintf(", set by %s", d.By)
 	}
 	return reason.New(words + phrase.Colon(d.Reason))
 }

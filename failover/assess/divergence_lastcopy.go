@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -21,26 +20,29 @@ func (c *Cluster) WhyUnidentifiedRows(s *Server) *reason.Reason {
 	}
 	switch lacking := c.lacksRowsOf(c.PrimaryAddr, s.Addr); {
 	case s.Record.Cloning.HasUncheckedData():
-		return say.MissedSiteRebuild.Reason()
+		return reason.New("it was unavailable when its site was rebuilt, so Remora has not checked its data")
 	case c.HasLostTransactions(s) || c.mayHoldLostHistory(s):
-		return say.PrimaryLostHistory.Reason()
+		return reason.New("the primary lost transactions, or a GTID history was reset")
 	case hasReusedGTIDs(s.state):
-		return say.ReusedItsGTIDs.Reason()
+		return reason.New("it lost transactions and then reused their GTIDs for new transactions")
 	case c.hasUnloggedRows(s.state) || isRecorded(model.LogWasTruncated):
 		return reason.New(model.LogWasTruncated.String())
 	case lacking != nil:
-		return say.PrimaryMayLackRows.Reason(c.PrimaryAddr, lacking.Origin(), lacking.Reason)
+		return reason.Newf("primary %s may lack them. On %s, %s", c.PrimaryAddr, lacking.Origin(), lacking.Reason)
 	case c.MayHaveSkippedChanges(c.Primary):
 		return reason.Newf("it may have rows that the primary lacks, because %s", c.WhyDoubted(c.Primary))
 	case s.Record.Cloning == nil && // a clone deletes the history together with the data
 		(isRecorded(model.OwnTransactionsSkipped) || skipsOwnTransactions(c.Primary, s)):
-		return say.HistoryLacksOwnWrites.Reason()
+		return reason.New("its GTID history lacks transactions that it wrote, for example after `RESET MASTER` or a crash, " +
+			"so the history does not show which rows it has")
 	case c.wasUnsynced(s) && c.wasPrimary(s):
-		return say.FormerPrimaryUnsynced.Reason()
+		return reason.New("it is a former primary that did not flush every commit to disk, so a crash may have left rows that its " +
+			"GTID position does not show (see sync_binlog)")
 	case c.wasAheadOfSource(s):
-		return say.SourceRefusedHistory.Reason()
+		return reason.New("its source refused it because it had transactions that the source does not know, " +
+			"for example after a restore of the source")
 	case c.hasUnexplainedRows(s):
-		return say.FormerPrimaryConflicts.Reason()
+		return reason.New("it is a former primary whose data conflicts with new transactions, even though it has no errant GTIDs")
 	}
 	return nil
 }

@@ -1,7 +1,8 @@
 package assess
 
 import (
-	"github.com/remora-ha/remora/failover/explain/say"
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -61,7 +62,8 @@ func (c *Cluster) KeepWaitingForReplicas(s *Server, nodes []string) (model.Step,
 	unmet := plan.Unmet(s.state)
 	return model.Step{
 		Kind: model.SetSemiSync, Target: s.Addr, SemiSync: plan,
-		Reason: say.CouldCommitUnacknowledged(ServedWords(nodes), s.Addr, unmet),
+		Reason: fmt.Sprintf("%s. If %s becomes writable, it could commit these writes without a semi-sync "+
+			"acknowledgement, because %s", ServedWords(nodes), s.Addr, unmet),
 	}, unmet != nil && c.Policy.SemiSync.Manage && !s.state.SemiSync.NoSource && !s.IsReplica()
 }
 
@@ -78,20 +80,22 @@ func (c *Cluster) lastChange(s *Server) *model.PrimaryChange {
 // primary.
 func ServedWords(nodes []string) string {
 	if len(nodes) == 1 {
-		return say.ProxyMayStillWrite(nodes[0])
+		return fmt.Sprintf("the proxy on %s may still send writes to the old primary", nodes[0])
 	}
-	return say.ProxiesMayStillWrite(phrase.List(nodes))
+	return fmt.Sprintf("the proxies on %s may still send writes to the old primary", phrase.List(nodes))
 }
 
 // FenceProxiesAdvice returns what an operator can do so that the proxies of these nodes no longer
 // send writes to the old primary.
 func FenceProxiesAdvice(nodes []string) string {
-	words := say.AwaitProxies
+	words := "wait until each proxy has switched to the new primary or its sidecar's lease has expired. " +
+		"Stop any proxy that is not responding. If you stop a proxy whose sidecar is not reporting, also run"
 	if len(nodes) == 1 {
-		words = say.AwaitProxy
+		words = "wait until the proxy has switched to the new primary or its sidecar's lease has expired. " +
+			"If the proxy is not responding, stop it. If you stop the proxy while its sidecar is not reporting, also run"
 	}
 	for n, node := range nodes {
-		words += say.ConfirmFencedHint(phrase.When(n > 0, " and"), node)
+		words += fmt.Sprintf("%s `remora node confirm-fenced %s`", phrase.When(n > 0, " and"), node)
 	}
 	return words
 }
@@ -146,23 +150,23 @@ func (c *Cluster) HasLeft(s *Server) bool {
 
 func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *reason.Reason {
 	if c.Policy.Durability != policy.SemiSync {
-		return say.SemiSyncNotRequired.Reason()
+		return reason.New("the policy does not require semi-sync")
 	}
 	ref, want := c.primaryReading(), c.WaitCount(c.Primary)
 	if ref == nil {
-		return say.SemiSyncUnknown.Reason()
+		return reason.New("its semi-sync settings are unknown")
 	}
 	switch s := ref.SemiSync; {
 	case !s.SourceEnabled || !s.SourceActive:
-		return say.SemiSyncWasInactive.Reason()
+		return reason.New("semi-sync was not active when Remora last checked that server")
 	case !s.Timeout.Endless():
-		return say.SemiSyncTimesOut.Reason(s.Timeout)
+		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
 	case !s.WaitsWithoutReplicas:
-		return say.CommitsWithoutReplicas.Reason()
+		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
 	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return say.WaitCountMayBeLowered.Reason()
+		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
 	case s.WaitCount < want:
-		return say.WaitCountTooLow.Reason(s.WaitCount, want)
+		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)
 	}
 	// A restart can enable semi-sync, so every server counts that has not certainly left.
 	might := Addrs(xslices.Filter(c.Servers, func(s *Server) bool {
@@ -179,5 +183,5 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	if len(might) > 0 {
 		words = topology.JoinAddrs(might) + phrase.When(unknown > 0, " and %s", words)
 	}
-	return say.MightAcknowledge.Reason(words)
+	return reason.Newf("%s might acknowledge its transactions", words)
 }

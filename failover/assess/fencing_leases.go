@@ -1,10 +1,10 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -62,21 +62,22 @@ func (c *Cluster) DescribeConfirmers(hasLeft func(*Server) bool) *reason.Reason 
 	if len(nodes) == 0 || may == nil {
 		return nil
 	}
-	why := say.RouteListsTooFew
+	why := "its server list may lack the replicas that Remora can change"
 	if len(may) > 1 {
-		why = say.MayConfirmRoute(topology.JoinAddrs(may[1:]))
+		why = fmt.Sprintf("Remora cannot read or change %s, which may still confirm that route", topology.JoinAddrs(may[1:]))
 	}
-	return say.SilentProxyMayWrite.Reason(c.DescribeSilence(nodes), c.PrimaryAddr, why)
+	return reason.Newf("%s, and ProxySQL there could keep sending writes to %s, because %s",
+		c.DescribeSilence(nodes), c.PrimaryAddr, why)
 }
 
 // DescribeSilence returns the reason why some nodes acknowledge no route.
 func (c *Cluster) DescribeSilence(nodes []string) string {
 	for _, p := range c.Snapshot.Proxies {
 		if p.SidecarProblem != "" && slices.Contains(nodes, p.Node) {
-			return say.CannotStoreRoute(phrase.List(nodes))
+			return fmt.Sprintf("no sidecar can store the new route on %s", phrase.List(nodes))
 		}
 	}
-	return say.NoSidecarReports(phrase.List(nodes))
+	return fmt.Sprintf("no sidecar is reporting from %s", phrase.List(nodes))
 }
 
 // HaveConfirmationsEnded reports whether no proxy has a lease from the servers for the old primary
@@ -137,7 +138,7 @@ func (c *Cluster) Contradiction() *reason.Reason {
 // sidecar is silent; nil if they probably do.
 func (c *Cluster) WhyFenced(p topology.Proxy) *reason.Reason {
 	if p.Writer != "" && c.Resolve(p.Writer) != c.PrimaryAddr {
-		return say.MissedNewPrimary.Reason(c.PrimaryAddr, p.Writer)
+		return reason.Newf("it does not know that %s has replaced %s", c.PrimaryAddr, p.Writer)
 	}
 	return c.Contradiction()
 }

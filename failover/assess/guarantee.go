@@ -3,7 +3,6 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -34,22 +33,22 @@ func guaranteeUnless(why *reason.Reason) model.Guarantee {
 func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
-		return say.PolicyIsAsync.Reason()
+		return reason.New("the policy sets `durability: async`")
 	case !c.Primary.WasRead():
-		return say.PrimaryNeverRead.Reason()
+		return reason.New("Remora has not read the primary")
 	case !c.Primary.Commits.Wait:
-		return say.SemiSyncNotInEffect.Reason()
+		return reason.New("semi-sync is not in effect on the primary")
 	case !c.Primary.Commits.WaitForever || c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
-		return say.CommitsTimeOut.Reason()
+		return reason.New("commits continue without a replica after a timeout")
 	case c.Policy.GTID != policy.GTIDStrict:
-		return say.GTIDModeProvesNothing.Reason()
+		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
 	case c.Primary.BinlogFilters != "" || c.Primary.LogClosed:
-		return say.PrimaryFiltersLog.Reason()
+		return reason.New("the primary does not write every transaction to its binary log")
 	case c.Primary.MayLoseCommits:
-		return say.PrimaryUnsynced.Reason()
+		return reason.New("the primary does not sync its commits to disk")
 	}
 	if p, ok := xslices.Find(c.Snapshot.Proxies, c.CanEndWaits); ok {
-		return say.ProxyKillsStatements.Reason(p.Node)
+		return reason.Newf("the proxy on %s kills statements, which can end the wait for a replica", p.Node)
 	}
 	return nil
 }
@@ -63,7 +62,7 @@ func (c *Cluster) CanEndWaits(p topology.Proxy) bool {
 // that may have acknowledged commits.
 func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if c.Primary == nil {
-		return say.PrimaryIgnored.Reason(c.PrimaryAddr)
+		return reason.Newf("the policy ignores primary %s", c.PrimaryAddr)
 	}
 	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return reason.New(o.String())
@@ -76,7 +75,8 @@ func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 		has = to.state.Received()
 	}
 	wasIgnoredSince := c.Intent != nil && slices.ContainsFunc(c.Intent.Replicas, c.isIgnored)
-	return say.ForgottenAcknowledger.If(wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0)
+	return reason.If(wasIgnoredSince || c.countBeyond(c.Primary.Record.Excluded, has) > 0,
+		"an ignored or forgotten server may have acknowledged transactions that no other replica has")
 }
 
 // ignoredAcknowledgers returns the records of ignored servers that may have acknowledged commits.

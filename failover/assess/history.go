@@ -1,7 +1,8 @@
 package assess
 
 import (
-	"github.com/remora-ha/remora/failover/explain/say"
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -91,9 +92,9 @@ func (h History) String() string {
 	case h.log == nil:
 		return ClipSet(h.set)
 	case h.from != nil:
-		return say.LogPositions(h.from, h.log, h.owner)
+		return fmt.Sprintf("positions %s to %s in the binary log of %s", h.from, h.log, h.owner)
 	}
-	return say.LogPosition(h.log, h.owner)
+	return fmt.Sprintf("position %s in the binary log of %s", h.log, h.owner)
 }
 
 // whole is a history that another one contains only if it has every GTID.

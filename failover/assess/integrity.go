@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -49,7 +48,7 @@ func (c *Cluster) describeDroppedDatabase(a topology.Addr) *reason.Reason {
 		mayBeReplicated := at.Sub(primary.Dropped[name]) <= relatedDrops
 		wereBothListedSince := at.Before(here.ListedAt) && at.Before(primary.ListedAt)
 		if wereBothListedSince && !mayBeReplicated {
-			return say.DatabaseDropped.Reason(phrase.Quote(name), a, c.PrimaryAddr)
+			return reason.Newf("database %s was dropped on %s, but not on primary %s", phrase.Quote(name), a, c.PrimaryAddr)
 		}
 	}
 	return nil
@@ -74,7 +73,7 @@ func (c *Cluster) DescribeMissingDatabases(a topology.Addr) *reason.Reason {
 	if len(names) > most {
 		shown = append(shown, fmt.Sprintf("%d more", len(names)-most))
 	}
-	return say.LacksDatabases.If(len(names) > 0, a, phrase.List(shown), phrase.List(holders))
+	return reason.If(len(names) > 0, "%s lacks %s of the databases on %s", a, phrase.List(shown), phrase.List(holders))
 }
 
 // missingDatabases returns all names for [Cluster.MissingDatabase], and the servers that have
@@ -163,25 +162,30 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 	a, h, x := s.Addr, c.heartbeatOf(s.Addr), s.Record.Cloning
 	switch taint := c.taintOf(a, taints); {
 	case x != nil && x.IsOutdated:
-		return Verdict{No, Cloning, say.AwaitsSiteRebuild(a)}
+		return Verdict{No, Cloning, fmt.Sprintf("%s still has its data from before the rebuild of the site", a)}
 	case x != nil:
-		return Verdict{No, Cloning, say.CloneUnfinished(x.Donor, a, c.Ago(x.Since))}
+		return Verdict{No, Cloning, fmt.Sprintf("the clone from %s to %s started %s and has not finished, "+
+			"so Remora treats the cloned data as incomplete", x.Donor, a, c.Ago(x.Since))}
 	case s == c.Primary:
 		return yes
 	case s.WasRead() && s.state.HasUnprovedRevert:
 		return unprovedRevert(a)
 	case s.mayHaveLostRelaxedCommits(): // a taint follows
-		return Verdict{Unknown, Incomplete, say.RowsMayDifferFromGTIDs(a, model.RestartedWhileRelaxed)}
+		return Verdict{Unknown, Incomplete, fmt.Sprintf("the rows on %s may differ from its GTIDs, because %s",
+			a, model.RestartedWhileRelaxed)}
 	case s.IsReplica() && !s.Channel().raw.Forgotten.Empty():
-		return Verdict{No, Forgotten, say.ForgotTransactions(a)}
+		return Verdict{No, Forgotten, fmt.Sprintf("some transactions that %s applied are no longer in its GTID set. "+
+			"Either its GTID history was reset or its data was deleted", a)}
 	case c.hasIDOfPrimary(s):
-		return Verdict{No, SameID, say.SkipsByServerID(a, c.PrimaryAddr)}
+		return Verdict{No, SameID, fmt.Sprintf("%s has the same server_id as primary %s, so it skips the primary's transactions",
+			a, c.PrimaryAddr)}
 	case taint.Reason != "":
 		return taint
 	case !s.WasRead():
 		return Verdict{}
 	case h != nil && h.Missing > 0:
-		return Verdict{No, Incomplete, say.SkipsHeartbeats(a, phrase.Plural(int(min(h.Missing, 1<<30)), "update", "updates"))}
+		return Verdict{No, Incomplete, fmt.Sprintf("%s has skipped transactions. Its GTID set is complete, "+
+			"but its copy of Remora's heartbeat table is missing %s", a, phrase.Plural(int(min(h.Missing, 1<<30)), "update", "updates"))}
 	}
 	if words := c.describeDroppedDatabase(a); words != nil {
 		return Verdict{No, Incomplete, words.String()}
@@ -197,7 +201,7 @@ func (c *Cluster) DescribeBinlogFilters(s *Server) *reason.Reason {
 	}
 	own := s.state.BinlogFilters
 	same := c.Primary != nil && c.Primary.state != nil && c.Primary.state.BinlogFilters == own // it never received them
-	return say.HasBinlogFilters.If(own != "" && !same, s.Addr, own)
+	return reason.If(own != "" && !same, "%s has binary log filters (%s), so its replicas would be missing data", s.Addr, own)
 }
 
 // DescribeOwnFilters describes the filters with which a replica skips changes of the cluster; nil
@@ -205,7 +209,7 @@ func (c *Cluster) DescribeBinlogFilters(s *Server) *reason.Reason {
 func (c *Cluster) DescribeOwnFilters(s *Server) *reason.Reason {
 	for _, x := range s.Channels {
 		if x.Filters != "" && c.Server(x.Source) != nil {
-			return say.HasFilters.Reason(s.Addr, phrase.Colon(x.Filters))
+			return reason.Newf("%s replicates with filters%s", s.Addr, phrase.Colon(x.Filters))
 		}
 	}
 	return nil

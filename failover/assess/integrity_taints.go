@@ -2,11 +2,12 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -264,10 +265,14 @@ func (c *Cluster) taintOf(a topology.Addr, taints []model.Taint) Verdict {
 	x := &list[0]
 	switch {
 	case x.Reason == model.HeartbeatsMissing && x.Server == a:
-		return Verdict{No, Incomplete, say.SkippedHeartbeats(a, c.Ago(x.Since))}
+		return Verdict{No, Incomplete, fmt.Sprintf("%s has skipped transactions. Its GTID set is complete, "+
+			"but its copy of Remora's heartbeat table was missing updates (detected %s)", a, c.Ago(x.Since))}
 	case x.Reason == model.OwnTransactionsSkipped && x.Server == a:
-		return Verdict{No, Incomplete, say.MissesTransactions(a, c.PrimaryAddr, x.Reason)}
+		return Verdict{No, Incomplete, fmt.Sprintf("%s is missing transactions that primary %s has. On %s, %s",
+			a, c.PrimaryAddr, a, x.Reason)}
 	}
-	return Verdict{Unknown, Incomplete, say.RowsMayDiffer(a, c.PrimaryAddr, x.Origin(), x.Reason, c.Ago(x.Since),
-		say.UsedAgainIfComplete.When(x.IsMeasured()))}
+	return Verdict{Unknown, Incomplete, fmt.Sprintf(
+		"the rows on %s may differ from those on primary %s even though the GTIDs match. On %s, %s (detected %s)%s",
+		a, c.PrimaryAddr, x.Origin(), x.Reason, c.Ago(x.Since), phrase.When(x.IsMeasured(),
+			". Remora will use the server again if its heartbeats show that it skips nothing"))}
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -44,7 +43,8 @@ func (p Link) FollowsAfterApplying() Verdict {
 func (p Link) follows(fetch Verdict) Verdict {
 	c, r, from := p.replica.cluster, p.replica, p.source
 	incompatible := func(a Answer, why Reason) Verdict {
-		return Verdict{a, why, say.IncompatibleSource(r.Addr, r.Version, r.BinlogFormat, from.Addr, from.Version, from.BinlogFormat)}
+		return Verdict{a, why, fmt.Sprintf("%s (%s, binlog_format %s) cannot replicate from %s (%s, binlog_format %s)",
+			r.Addr, r.Version, r.BinlogFormat, from.Addr, from.Version, from.BinlogFormat)}
 	}
 	switch {
 	case r.Product != from.Product:
@@ -52,15 +52,16 @@ func (p Link) follows(fetch Verdict) Verdict {
 	case p.RefusesRows():
 		return incompatible(No, RefusesRows)
 	case hasSameServerID(from.state, r.state):
-		return Verdict{No, SameID, say.SameIDAsSource(r.Addr, from.Addr)}
+		return Verdict{No, SameID, fmt.Sprintf("%s has the same server_id as %s", r.Addr, from.Addr)}
 	case c.hasIDOfPrimary(r): // Remora does not change a server that may be the primary
-		return Verdict{No, SameID, say.SameIDAsPrimary(r.Addr, c.PrimaryAddr)}
+		return Verdict{No, SameID, fmt.Sprintf("%s has the same server_id as primary %s", r.Addr, c.PrimaryAddr)}
 	case fetch.Answer == No:
 		return fetch
 	case skipsOwnTransactions(from, r):
-		return Verdict{No, SkipsOwn, say.LostOwnTransactions(r.Addr)}
+		return Verdict{No, SkipsOwn, fmt.Sprintf("%s has lost transactions that it originally wrote. "+
+			"It cannot get them back through replication, because a replica skips events that have its own server_id", r.Addr)}
 	case hasReusedGTIDs(r.state):
-		return Verdict{No, ReusedGTIDs, say.ReusedGTIDs(r.Addr)}
+		return Verdict{No, ReusedGTIDs, fmt.Sprintf("%s lost transactions and then reused their GTIDs", r.Addr)}
 	case r.Integrity.Reason == Forgotten:
 		return r.Integrity
 	case p.IsOlder():
@@ -222,9 +223,12 @@ func (p Link) canFetch() Verdict {
 	case p.lacksAfterMove().Empty():
 		return yes
 	case p.Unavailable().Empty() && r.IsReplica() && !r.startDeletesRelayLog():
-		return Verdict{No, MustApplyFirst, say.MustApplyFirst(r.Addr, from.Addr)}
+		return Verdict{No, MustApplyFirst, fmt.Sprintf(
+			"%s must first apply its relay log, because %s has some of these transactions only in its tables, not in its binary logs",
+			r.Addr, from.Addr)}
 	}
-	return Verdict{No, Purged, say.NeedsPurgedLogs(p.replica.Addr, p.source.Addr)}
+	return Verdict{No, Purged, fmt.Sprintf("%s is missing transactions that %s has purged from its binary logs, or never logged",
+		p.replica.Addr, p.source.Addr)}
 }
 
 // IsContained reports whether the source has received all that the replica has executed, whatever

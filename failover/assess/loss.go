@@ -2,11 +2,10 @@ package assess
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -42,10 +41,11 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 		if rest.Empty() {
 			continue
 		}
-		sentence := say.LostOnServer(phrase.Count(rest.Count(), "transaction"), s.Addr, c.Ago(s.ReadAt), c.Intent.To, ClipSet(rest))
+		sentence := fmt.Sprintf("%s on %s (last seen %s) that %s does not have: %s", phrase.Count(rest.Count(), "transaction"),
+			s.Addr, c.Ago(s.ReadAt), c.Intent.To, ClipSet(rest))
 		part := model.LostPart{Message: sentence, Server: s.Addr, Set: rest, Precision: model.LossEstimated}
 		if s.Addr == c.Intent.From && guarantee.Holds {
-			part.Message, part.IsUnacknowledged = say.NoneAcknowledged(sentence), true
+			part.Message, part.IsUnacknowledged = fmt.Sprintf("%s; no replica had acknowledged any of these transactions", sentence), true
 		}
 		lost = append(lost, part)
 	}
@@ -87,8 +87,9 @@ func (c *Cluster) discardedTransactions(to *Server) []model.LostPart {
 		}
 		forgotten := keepOrigin(s.state.Lost, c.Server(c.Intent.From))
 		if rest := forgotten.SubtractCertain(to.state.Executed.Union(from.Executed)); !rest.Empty() {
-			lost = append(lost, model.LostPart{Set: rest, Precision: model.LossEstimated, Message: say.ReceivedAndLost(to.Addr,
-				phrase.Count(rest.Count(), "transaction"), s.Addr, ClipSet(rest))})
+			lost = append(lost, model.LostPart{Set: rest, Precision: model.LossEstimated, Message: fmt.Sprintf(
+				"the new primary %s is missing %s that %s received and later lost: %s", to.Addr, phrase.Count(rest.Count(), "transaction"),
+				s.Addr, ClipSet(rest))})
 		}
 	}
 	return lost
@@ -125,11 +126,12 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 		return model.LostPart{}
 	case from == nil || from.state == nil:
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
-			Message: say.LossOfUnreadPrimary(in.From)}
+			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status", in.From)}
 	case !from.Fresh():
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
-			Within:  topology.Duration(c.writesEndedAt(in).Sub(from.ReadAt)),
-			Message: say.LossSinceLastSeen(in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
+			Within: topology.Duration(c.writesEndedAt(in).Sub(from.ReadAt)),
+			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after that",
+				in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
 	return c.lossByRestart(from, in)
 }
@@ -158,7 +160,8 @@ func (c *Cluster) lossByRestart(from *Server, in *model.Intent) model.LostPart {
 	wasUnsynced := in.WasUnsynced || from.state.MayLoseCommits
 	mayHaveLostCache := c.restartedOrLostData(from) && !from.state.HasKeptCommitsOf(in.FromBootID)
 	if (wasUnsynced && mayHaveLostCache) || !from.state.Lost.Empty() {
-		return model.LostPart{Precision: model.LossPossible, Message: say.LossByRestart(in.From)}
+		return model.LostPart{Precision: model.LossPossible, Message: fmt.Sprintf(
+			"%s restarted and may have lost acknowledged transactions that were not flushed to disk", in.From)}
 	}
 	return model.LostPart{}
 }
@@ -187,7 +190,8 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	if !wereCommitsWaiting {
 		return nil
 	}
-	return say.ShutdownReleasesCommits.If(c.Primary.HasEnded(), c.PrimaryAddr)
+	return reason.If(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync acknowledgements. "+
+		"Remora cannot tell a crash from a shutdown, in which MySQL reports such commits as successful", c.PrimaryAddr)
 }
 
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
@@ -219,7 +223,7 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 		x.Extra = x.Extra.Union(unsaved)
 		if !unsaved.Empty() {
 			x.Lost = append(x.Lost, model.LostPart{Set: unsaved, Precision: model.LossEstimated,
-				Message: say.NotOnPrimary(ClipSet(unsaved), s.Addr)})
+				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), s.Addr)})
 		}
 		list = append(list, x)
 	}
@@ -241,14 +245,14 @@ func (s *Server) logsEveryCommit() bool {
 // savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
 // fails on a full disk, so a GTID that a whole log lacks is no loss.
 func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
-	message := say.SavedPart(ClipSet(r.Set), r.Server, r)
+	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Server, r)
 	if r.Transactions > 0 {
 		data := r.Data
 		if data.Empty() { // too large for the ledger
 			data = r.Set
 		}
 		parts = append(parts, model.LostPart{Set: data, Precision: model.LossExact, Message: message})
-		message = say.RestMayChangeData
+		message = "the rest of them may change data too"
 	}
 	hasFoundAll := r.IsComplete() || (r.LacksOnlyUnlogged && isLogWhole)
 	if rest := r.Set.Subtract(r.Data); !hasFoundAll && !rest.Empty() {
@@ -285,7 +289,8 @@ func (c *Cluster) hasWholeHistory(s *Server) bool {
 // MariaDB logs a transaction before it is acknowledged, so the newest ones do not count there.
 func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	if !c.Primary.WasRead() {
-		return say.NoReadingOfPrimary.If(!c.Policy.Server(c.PrimaryAddr).Ignore, c.PrimaryAddr)
+		return reason.If(!c.Policy.Server(c.PrimaryAddr).Ignore,
+			"no running sidecar has read primary %s, so Remora cannot tell whether its commits waited for a replica", c.PrimaryAddr)
 	}
 	st, ref := c.Primary.state, c.primaryReading()
 	waits := ref != nil && c.Primary.Commits.Wait
@@ -298,14 +303,15 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	case has == Yes || !c.TrustsHistories():
 		return nil
 	case has == Unknown:
-		return say.WasAsyncWithoutGTID.If(ref != nil && !waits, c.PrimaryAddr, c.Ago(c.Primary.ReadAt))
+		return reason.If(ref != nil && !waits, "semi-sync was off when primary %s was last seen (%s). Without GTID, "+
+			"Remora cannot tell which transactions the primary had executed", c.PrimaryAddr, c.Ago(c.Primary.ReadAt))
 	// Two servers are never read at the same instant: a living primary sends what it executes.
 	case c.Primary.Fresh() && waits && best.Receives(c.PrimaryAddr), c.lacksOnlyUnacknowledged(final):
 		return nil
 	}
 	rest := final.Missing(known)
-	return say.CandidateLacksExecuted.Reason(best.Addr, rest.Amount(), c.PrimaryAddr, c.Ago(c.Primary.ReadAt), rest,
-		say.SemiSyncWasOff.When(ref != nil && !waits))
+	return reason.Newf("%s is missing %s that primary %s (last seen %s) had executed: %s%s", best.Addr, rest.Amount(),
+		c.PrimaryAddr, c.Ago(c.Primary.ReadAt), rest, phrase.When(ref != nil && !waits, "; semi-sync was off on the primary"))
 }
 
 // lacksOnlyUnacknowledged reports whether a history has what the primary had when its commits began
@@ -326,7 +332,7 @@ func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 // that its GTIDs do not show; nil if nothing suggests that.
 func (c *Cluster) DescribeMissingRows(a, primary topology.Addr) *reason.Reason {
 	if x := c.mayLackRowsOf(a, primary); x != nil {
-		return say.MayMissMoreRows.Reason(x.Server, x.Reason)
+		return reason.Newf("%s may be missing more rows than the GTID sets show: %s", x.Server, x.Reason)
 	}
 	return nil
 }
@@ -379,10 +385,11 @@ func (c *Cluster) HasLostData() Verdict {
 	case !c.HasReturned() || c.Primary.IsWritableOrTop():
 		return Verdict{Answer: No}
 	case !c.UsesGTID:
-		return Verdict{Unknown, Incomplete, say.RestartedWithoutGTID(c.PrimaryAddr)}
+		return Verdict{Unknown, Incomplete, fmt.Sprintf(
+			"%s has restarted, and without GTID Remora cannot tell whether it lost transactions", c.PrimaryAddr)}
 	}
 	if s := c.holderOfLost(); s != nil {
-		return Verdict{Yes, Incomplete, say.PrimaryHasLost(c.PrimaryAddr, s.Addr)}
+		return Verdict{Yes, Incomplete, fmt.Sprintf("%s has lost transactions that %s still has", c.PrimaryAddr, s.Addr)}
 	}
 	return Verdict{Answer: No}
 }
@@ -396,7 +403,9 @@ func (c *Cluster) HasLostTransactions(s *Server) bool { return !c.lostOn(s).Empt
 func (c *Cluster) RefuseUnread() (list []model.Refusal) {
 	for _, s := range c.Under(c.PrimaryAddr) {
 		if !s.Fresh() {
-			list = append(list, *refuse.UnreadMayHaveLost(s.Addr))
+			list = append(list, *model.RefuseServer(s.Addr, "known_loss",
+				"%s is unavailable and may have the only copy of some transactions that the primary lost", s.Addr).
+				Advising("start %s", s.Addr).Waivable())
 		}
 	}
 	return list

@@ -1,10 +1,10 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -159,7 +159,7 @@ func (c *Cluster) ForeignSourcesNote() string {
 	var words strings.Builder
 	for _, s := range c.Servers {
 		if source := c.SourceOf(s.Addr); s.Fresh() && source != "" && c.Server(source) == nil {
-			words.WriteString(say.UnknownSource(s.Addr, source))
+			words.WriteString(fmt.Sprintf("; %s replicates from %s, which is not a known server", s.Addr, source))
 		}
 	}
 	return words.String()

@@ -1,9 +1,9 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -72,14 +72,15 @@ func (c *Cluster) RepointAt(a, source topology.Addr, at, stands topology.Coordin
 	return model.Step{
 		Kind: model.Repoint, Target: a, Source: source, Position: at, CurrentPosition: stands,
 		SemiSync: c.ReplicaSemiSync(c.Server(a)), Optional: true,
-		Reason: say.PositionCorresponds(a, at, source),
+		Reason: fmt.Sprintf("the replication position of %s corresponds to %s in the binary log of %s", a, at, source),
 	}
 }
 
 // DescribeMissedAnchor returns the reason why a replica that is at a position in the binary log of
 // its source cannot follow another server. It would have to be at the position `required`.
 func DescribeMissedAnchor(source topology.Addr, position, required topology.Coordinates) string {
-	return say.MissedAnchor(position, source, required)
+	return fmt.Sprintf("the replica is at position %s in the binary log of %s. Without GTID, a replica can be repointed only if "+
+		"it has stopped exactly at position %s. Rebuild the replica from a backup of the primary", position, source, required)
 }
 
 // ErrWorkersStopped is the error that MySQL reports if a SQL thread with parallel workers was
@@ -124,9 +125,11 @@ func (c *Cluster) replicasLeftOut(in *model.Intent) []string {
 		held := src.ReceivedPosition()
 		switch {
 		case held.Compare(an.Source) == gtid.Ahead:
-			list = append(list, say.TargetMissesPositions(an.Target, s.Addr, c.Ago(s.ReadAt), an.Source, held, in.From))
+			list = append(list, fmt.Sprintf("%s is missing transactions that %s (last seen %s) received: "+
+				"positions %s to %s in the binary log of %s", an.Target, s.Addr, c.Ago(s.ReadAt), an.Source, held, in.From))
 		case src.AppliedTo != an.Source:
-			list = append(list, say.CannotFollowTarget(s.Addr, an.Target, DescribeMissedAnchor(in.From, src.AppliedTo, in.Anchor.Source)))
+			list = append(list, fmt.Sprintf("%s cannot follow %s: %s", s.Addr, an.Target, DescribeMissedAnchor(in.From, src.AppliedTo,
+				in.Anchor.Source)))
 		}
 	}
 	return list
@@ -151,7 +154,8 @@ func (c *Cluster) JoinAtAnchor(s *Server) (step model.Step, why *reason.Reason) 
 	}
 	in := c.lastAnchor()
 	if in == nil {
-		return model.Step{}, say.PositionUnknown.Reason()
+		return model.Step{}, reason.New("the replica does not use GTID positioning, and Remora does not know the binary log " +
+			"position from which to resume replication")
 	}
 	an := in.Anchor
 	other, at, stands := in.From, an.At, an.Source
@@ -161,11 +165,12 @@ func (c *Cluster) JoinAtAnchor(s *Server) (step model.Step, why *reason.Reason) 
 	src := s.state.Source()
 	switch {
 	case (src == nil && s.Addr != other) || (src != nil && c.SourceOf(s.Addr) != other):
-		return model.Step{}, say.NotAtAnchor.Reason(stands, other, c.PrimaryAddr)
+		return model.Step{}, reason.Newf("the replica does not use GTID and is not at position %s in the binary log of %s, "+
+			"so the matching position on primary %s is unknown", stands, other, c.PrimaryAddr)
 	case src != nil && src.AppliedTo != stands:
 		return model.Step{}, reason.New(DescribeMissedAnchor(other, src.AppliedTo, stands))
 	case !s.Below(c.Primary).CanMove():
-		return model.Step{}, say.ReplicaIsAhead.Reason(c.PrimaryAddr)
+		return model.Step{}, reason.Newf("the replica has transactions that primary %s does not have", c.PrimaryAddr)
 	}
 	return c.RepointAt(s.Addr, c.PrimaryAddr, at, stands), nil
 }
@@ -204,13 +209,16 @@ func (c *Cluster) DescribeIncomparable(s *Server) *reason.Reason {
 	}
 	switch {
 	case !s.IsReplica():
-		return say.DetachedWithoutPosition.If(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(), s.Addr, c.PrimaryAddr)
+		return reason.If(c.MayBeTarget(s.Addr) && c.heldLog(s).IsZero(),
+			"%s no longer has a replication source, and its position in the binary log of %s is unknown", s.Addr, c.PrimaryAddr)
 	case p == nil:
-		return say.IndirectWithoutGTID.Reason(s.Addr, c.SourceOf(s.Addr), c.PrimaryAddr)
+		return reason.Newf("%s replicates from %s instead of primary %s, so its position cannot be compared without GTID",
+			s.Addr, c.SourceOf(s.Addr), c.PrimaryAddr)
 	case !p.IsSameSource:
-		return say.OtherSourceID.Reason(s.Addr, s.ChannelTo(c.PrimaryAddr).raw.SourceID, c.PrimaryAddr, c.Primary.state.ID())
+		return reason.Newf("%s last replicated from server ID %s, but primary %s has server ID %s. Without GTID, "+
+			"the positions cannot be compared", s.Addr, s.ChannelTo(c.PrimaryAddr).raw.SourceID, c.PrimaryAddr, c.Primary.state.ID())
 	case p.Received.Compare(p.Received) != gtid.Equal:
-		return say.ReportsNoPosition.Reason(s.Addr, c.PrimaryAddr)
+		return reason.Newf("%s does not use GTID and does not report its position in the binary log of %s", s.Addr, c.PrimaryAddr)
 	}
 	return nil
 }
@@ -223,7 +231,8 @@ func (p Link) DescribeBehind() *reason.Reason {
 	if at == nil || c.heldLog(p.replica).Compare(at.Applied) != gtid.Behind {
 		return nil
 	}
-	return say.BehindWithoutGTID.Reason(p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
+	return reason.Newf("%s has received events only up to %s, but %s has applied them up to %s. Without GTID, "+
+		"the missing events cannot be fetched", p.replica.Addr, p.replica.Progress(), p.source.Addr, at.Applied)
 }
 
 // MayHaveDisabledGTID reports whether a step of the open recovery may have disabled GTID

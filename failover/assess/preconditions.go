@@ -1,8 +1,10 @@
 package assess
 
 import (
-	"github.com/remora-ha/remora/failover/explain/say"
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -27,9 +29,13 @@ func AdviseApplying(replica *Server) string {
 	src := replica.Channel()
 	switch {
 	case src.SQL == topology.ThreadYes:
-		return say.AwaitRelayLog(replica.Addr)
+		return fmt.Sprintf("wait until %s has applied its relay log. "+
+			"See docs/on-call/replication.md#a-replica-must-apply-its-relay-log-first", replica.Addr)
 	case replica.IsDelayed(): // it may have been stopped to keep data that the others have deleted
-		return say.CheckDelayedReplica(replica.Addr)
+		return fmt.Sprintf("find out why the delayed replica %s was stopped before you start it. "+
+			"See docs/on-call/replication.md#a-replica-must-apply-its-relay-log-first", replica.Addr)
 	}
-	return say.StartApplierOnly(replica.Addr, say.AfterFixingError.When(src.SQLErrno != 0, src.SQLErrno))
+	return fmt.Sprintf("start only the SQL thread on %s%s, and wait until it has applied its relay log. "+
+		"See docs/on-call/replication.md#a-replica-must-apply-its-relay-log-first", replica.Addr, phrase.When(src.SQLErrno != 0,
+		" after you have fixed error %d", src.SQLErrno))
 }

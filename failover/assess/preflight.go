@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -25,11 +24,11 @@ func (c *Cluster) WhyStepsFail(s *Server) []model.Refusal {
 	refusal := model.Refusal{Rule: "preflight", Subject: s.Addr, Causes: []model.Cause{t.Cause}}
 	switch {
 	case t.Login != "":
-		refusal.Message = say.LogInFails(s.Addr, t.Login)
+		refusal.Message = fmt.Sprintf("Remora can no longer log in to %s: %s", s.Addr, t.Login)
 		refusal.Remedy = RemedyFor(cmp.Or(t.Cause.Kind, topology.CauseLoginRefused))
 	case t.Failure != "":
-		refusal.Message = say.ConnectionFails(s.Addr, t.Failure)
-		refusal.Remedy = say.ThenRunDoctor(RemedyFor(t.Cause.Kind))
+		refusal.Message = fmt.Sprintf("Remora cannot open a new connection to %s: %s", s.Addr, t.Failure)
+		refusal.Remedy = fmt.Sprintf("%s. Then run `remora doctor`, which tries again", RemedyFor(t.Cause.Kind))
 	default:
 		return t.Preflight.Obstacles
 	}

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -68,5 +67,6 @@ func (c *Cluster) DescribeUsersWithoutAccount(a topology.Addr) *reason.Reason {
 
 func describeRefusal(a topology.Addr, users []string) *reason.Reason {
 	const maxLength = 200 // agents supply these names
-	return say.UsersRefused.If(len(users) > 0, phrase.Clip(phrase.List(users), maxLength), a)
+	return reason.If(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or expired, "+
+		"or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -34,7 +33,7 @@ func (c *Cluster) ObserverEvidence(s *Server) []string {
 	for _, v := range s.Views {
 		line := fmt.Sprintf("%s: %s %s %s", v.Observer, s.Addr, reachWords[v.Reach], c.Ago(v.At))
 		if v.Failures > 1 {
-			line += say.TimesInARow(v.Failures)
+			line += fmt.Sprintf(" (%d times in a row)", v.Failures)
 		}
 		if v.Error != "" && !strings.Contains(v.Error, reachWords[v.Reach]) {
 			line += ": " + v.Error
@@ -53,9 +52,10 @@ func (c *Cluster) ReplicaEvidence(source topology.Addr) []string {
 		case !r.Fresh():
 			lines = append(lines, fmt.Sprintf("%s: unavailable (%s), %s", r.Addr, r.Reach.Describe(), c.LastSeen(r)))
 		case src.Silence != nil:
-			lines = append(lines, say.ReceiverSilentFor(r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s, last event %s ago",
+				r.Addr, OrUnknown(src.IO), phrase.Duration(src.Silence.D())))
 		default:
-			lines = append(lines, say.ReceiverState(r.Addr, OrUnknown(src.IO)))
+			lines = append(lines, fmt.Sprintf("%s: Replica_IO_Running=%s", r.Addr, OrUnknown(src.IO)))
 		}
 	}
 	return lines
@@ -112,7 +112,7 @@ func (c *Cluster) LastSeen(s *Server) string {
 	if s == nil || s.ReadAt.IsZero() {
 		return "never seen"
 	}
-	return say.LastSeen(c.Ago(s.ReadAt))
+	return fmt.Sprintf("last seen %s", c.Ago(s.ReadAt))
 }
 
 // ProbeFailures returns why the current probes of a server have failed, once for each kind.
@@ -140,17 +140,17 @@ func (c *Cluster) ProbeFailures(s *Server) (list []model.Cause) {
 func RemedyFor(kind topology.CauseKind) string {
 	switch kind {
 	case topology.CauseLoginRefused:
-		return say.FixAccount
+		return "fix Remora's account on that server, or correct mysql.user and mysql.password on the sidecars"
 	case topology.CauseTLS:
-		return say.CompareTLS
+		return "compare mysql.tls on the sidecars with the certificate and the TLS settings of that server"
 	case topology.CauseNameResolution:
-		return say.CheckDNS
+		return "check the DNS record, and the name servers that the sidecars use"
 	case topology.CauseConnectionLimit:
-		return say.FreeConnections
+		return "end unneeded sessions on that server, or raise its connection limit"
 	case topology.CauseTimeout:
-		return say.FindSlowLogIn
+		return "log in to that server from the host of a sidecar, and find out what takes long"
 	default:
-		return say.FixError
+		return "fix the cause of that error"
 	}
 }
 
@@ -237,7 +237,8 @@ func (c *Cluster) KeepsConnecting(s *Server, x *Channel) bool {
 func (c *Cluster) WouldDisconnect(s *Server, source topology.Addr) *reason.Reason {
 	for _, r := range c.ReplicasOf(source) {
 		if r != s && r.Fresh() && r.ChannelTo(source).IO != topology.ThreadNo && s.SharesID(r) {
-			return say.ReplicasShareID.Reason(s.Addr, r.Addr)
+			return reason.Newf(
+				"%s has the same server ID as replica %s, so the two servers would disconnect each other from the source", s.Addr, r.Addr)
 		}
 	}
 	return nil

@@ -3,7 +3,6 @@ package assess
 import (
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -126,11 +125,11 @@ func (c *Cluster) DescribeBacklog(s *Server, goal gtid.Set) *reason.Reason {
 	}
 	switch {
 	case missing > 0:
-		return say.TransactionsLeft.Reason(phrase.Count(missing, "transaction"))
+		return reason.Newf("%s left", phrase.Count(missing, "transaction"))
 	case !isKnown:
-		return say.LagNotKnownYet.Reason()
+		return reason.New("its lag is not known yet")
 	case !s.IsDelayed() && lag > c.Policy.Switchover.MaxLag.D():
-		return say.LagIs.Reason(phrase.Duration(lag))
+		return reason.Newf("its lag is %s", phrase.Duration(lag))
 	}
 	return nil
 }

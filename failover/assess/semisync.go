@@ -1,10 +1,10 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -142,16 +142,19 @@ func (s *Server) CanCommit() Verdict {
 	}
 	switch {
 	case x.Waiting > 0 && (x.LackReplicas() || (receivers == 0 && !s.mayHaveUnseenReceivers())):
-		return Verdict{No, Blocked, say.CommitsBlocked(s.Addr, waiting(), clients(),
-			phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))}
+		return Verdict{No, Blocked,
+			fmt.Sprintf("commits on primary %s are blocked: %s. Currently, %s connected, and %s transactions",
+				s.Addr, waiting(), clients(), phrase.Plural(receivers, "replica is receiving", "replicas are receiving"))}
 	case x.LackReplicas():
-		v := Verdict{Unknown, WillBlock, say.NextCommitWaits(s.Addr, x.Required, x.Clients)}
+		v := Verdict{Unknown, WillBlock, fmt.Sprintf("the next commit on primary %s will wait for a semi-sync replica "+
+			"(acknowledgements required: %d, semi-sync replicas connected: %d)", s.Addr, x.Required, x.Clients)}
 		if x.WaitForever {
 			v.Answer = No
 		}
 		return v
 	case x.Stalled >= StalledFor:
-		return Verdict{No, Stalled, say.CommitsStalled(s.Addr, phrase.Duration(x.Stalled), waiting(), clients())}
+		return Verdict{No, Stalled, fmt.Sprintf("commits on primary %s have been stalled for %s: %s, although %s connected",
+			s.Addr, phrase.Duration(x.Stalled), waiting(), clients())}
 	}
 	return yes
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -293,9 +292,11 @@ func (c *Cluster) describeStrangers(has gtid.Set, spare int) *reason.Reason {
 		return nil
 	}
 	if connected, _ := c.acknowledgingOutsiders(); connected == 0 {
-		return say.UnknownReplicaWasConnected.Reason(c.PrimaryAddr)
+		return reason.Newf("a replica that is unknown to Remora was connected to primary %s. "+
+			"It may have the only copy of some acknowledged transactions", c.PrimaryAddr)
 	}
-	return say.UnknownReplicas.Reason(cmp.Or(c.notIgnored().String(), "a semi-sync client"), c.PrimaryAddr)
+	return reason.Newf("at least one replica is unknown to Remora: %s. An unknown replica may have the only copy of some "+
+		"acknowledged transactions from primary %s", cmp.Or(c.notIgnored().String(), "a semi-sync client"), c.PrimaryAddr)
 }
 
 // mayHaveDiscarded reports whether a replica may have lost acknowledged commits that no other one

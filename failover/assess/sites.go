@@ -3,8 +3,6 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -30,12 +28,12 @@ func (c *Cluster) firstSite() model.Site {
 	}
 	var active, configured model.Site
 	if c.Upstream.Role == policy.RoleStandby {
-		configured = model.Site{State: model.SiteStandby, Message: say.ConfiguredAsStandby}
+		configured = model.Site{State: model.SiteStandby, Message: "it is configured as a standby"}
 	}
-	asking := model.Site{State: model.SiteAsking, Message: say.LedgerIsNew}
+	asking := model.Site{State: model.SiteAsking, Message: "its ledger is new"}
 	switch other := c.OtherSite(); {
 	case follows && !isWritable:
-		return model.Site{State: model.SiteStandby, Message: say.ServersFollowUpstream}
+		return model.Site{State: model.SiteStandby, Message: "its servers follow the upstream"}
 	case c.Upstream.Site == "" || (c.Observed && !c.AwaitsChecks):
 		return configured
 	case c.AwaitsChecks && !isWritable && c.Upstream.Role == policy.RoleStandby && !c.WasManaged():
@@ -56,18 +54,27 @@ func (c *Cluster) firstSite() model.Site {
 func (c *Cluster) RefuseFirstRoute() *model.Refusal {
 	hasAsked := c.Upstream.Report != nil || c.Upstream.ReportError != ""
 	if c.isNewSite() && c.Upstream.Site != "" && !hasAsked {
-		return refuse.AskingOtherSite(c.Upstream.Site).Proposing(advice.Wait.Now())
+		return model.Refuse("route", "Remora is asking site %s which site is active", c.Upstream.Site).
+			Advising("wait").Proposing(advice.Wait.Now())
 	}
 	isUnanswered := c.isNewSite() && c.Site.State == model.SiteAsking && c.OtherSite() == nil
 	for _, s := range c.Servers {
 		if s.IsOpen() && isUnanswered { // closing it could stop the only active site
-			return refuse.OtherSiteUndecided(s.Addr, c.Upstream.Site)
+			return model.RefuseServer(s.Addr, "route", "%s is writable, but site %s has not said whether it has taken over",
+				s.Addr, c.Upstream.Site).
+				Advising("check the sidecars of that site, and its token. If it is certainly not active, remove `upstream` from the " +
+					"cluster until it answers")
 		}
 		if s.IsOpen() && c.Site.State == model.SiteStandby {
-			return refuse.WritableStandby(s.Addr)
+			return model.RefuseServer(s.Addr, "route", "%s is writable, but the cluster is configured as a standby", s.Addr).
+				Advising("if it is a standby, run `SET GLOBAL read_only=1` there. If it has left its upstream, " +
+					"remove `upstream` from the cluster")
 		}
 		if x := s.UpstreamChannel(); x != nil && !s.Writable() && !c.Upstream.IsSet() {
-			return refuse.StandbyWithoutUpstream(s.Addr, x.Addr)
+			return model.RefuseServer(s.Addr, "route", "%s is the top server of a standby of %s, but the cluster has no upstream",
+				s.Addr, x.Addr).
+				Advising("do not make it writable while the other site may accept writes. Pair the sites again; " +
+					"see docs/optional/standby.md#a-lost-ledger")
 		}
 	}
 	return nil

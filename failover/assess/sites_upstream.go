@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -173,13 +172,13 @@ func (c *Cluster) whyNoSource(wanted topology.Addr, writable int) string {
 	})
 	switch {
 	case wanted != "" && !c.Upstream.Has(wanted):
-		return say.NotInUpstream(wanted)
+		return fmt.Sprintf("upstream.addresses does not contain %s", wanted)
 	case writable > 1:
-		return say.UpstreamHasSeveralWriters
+		return "several servers of the upstream are writable"
 	case hasFailed:
-		return say.UpstreamUnreadable(failed.Addr, failed.Error)
+		return fmt.Sprintf("the leader cannot read %s: %s", failed.Addr, failed.Error)
 	}
-	return say.UpstreamHasNoWriter
+	return "the leader has found no writable server in the upstream"
 }
 
 // AheadOfUpstream returns the transactions that the primary must lose before it can follow its
@@ -270,15 +269,15 @@ func (c *Cluster) WhyNotFollow() *reason.Reason {
 	case c.Primary.IsTainted():
 		return reason.New(c.Primary.Integrity.Message)
 	case x != nil && x.SQLErrno != 0:
-		return say.ChannelApplierFailed.Reason(x.SQLErrno, x.SQLError)
+		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
 	case x != nil && c.isUpstreamHeld(x):
-		return say.ChannelStoppedByPerson.Reason()
+		return reason.New("somebody has stopped it")
 	case source == nil:
 		return why
 	case !c.sharedDomain(source).Empty():
-		return say.SharesDomain.Reason(source.Addr)
+		return reason.Newf("it writes in the GTID domain of %s; give this cluster another gtid_domain_id", source.Addr)
 	case !c.AheadOfUpstream().Empty():
-		return say.AheadOfSource.Reason(source.Addr)
+		return reason.Newf("it has transactions that %s lacks", source.Addr)
 	}
 	return c.WhyNotReplaceChannel()
 }
@@ -290,9 +289,9 @@ func (c *Cluster) WhyNotReplaceChannel() *reason.Reason {
 	case x == nil:
 		return reason.Reported(c.Site.Obstacle)
 	case x.Name != topology.UpstreamChannel && (!x.GTID || x.Filters != "" || x.Delay > 0):
-		return say.ChannelHasOptions.Reason()
+		return reason.New("the channel from the upstream has had a filter or a delay, or no GTIDs, which Remora cannot carry")
 	case unknownToSource.MatchString(x.IOError):
-		return say.SourceHasLost.Reason()
+		return reason.New("its source has lost transactions that it has, and may have reused their GTIDs")
 	case x.Runs():
 		return nil
 	}
@@ -347,11 +346,11 @@ func (c *Cluster) HasDiverged() bool {
 func (c *Cluster) WhyNotRevert(extra gtid.Set) *reason.Reason {
 	saved := c.SavingsOf(c.PrimaryAddr, extra)
 	if saved.HasGaps() {
-		return say.NotAllSaved.Reason()
+		return reason.New("Remora could not save all of them")
 	}
 	for _, r := range saved.files {
 		if r.Irreversible > 0 {
-			return say.SomeIrreversible.Reason(r.Irreversible)
+			return reason.Newf("%d of them cannot be undone from the binary log, as is the case for DDL", r.Irreversible)
 		}
 	}
 	return nil

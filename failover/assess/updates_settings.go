@@ -3,7 +3,6 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -87,11 +86,11 @@ func (s *Server) DescribeChangedSettings() *reason.Reason {
 	}
 	switch {
 	case todo.SemiSync && !s.Commits.IsEnabled:
-		return say.SemiSyncLeftOff.Reason(s.Addr)
+		return reason.Newf("semi-sync is off on %s since the last recovery, so a failover can lose more transactions", s.Addr)
 	case todo.Delay > 0 && !s.IsDelayed():
-		return say.DelayRemoved.Reason(todo.Delay, s.Addr)
+		return reason.Newf("the last recovery removed the replication delay of %s on %s", todo.Delay, s.Addr)
 	case todo.Stopped.Receiver && s.IsReplica() && s.Channel().IO != topology.ThreadNo:
-		return say.ReceiverStarted.Reason(s.Addr)
+		return reason.Newf("the last recovery started the IO thread on %s, which was stopped manually", s.Addr)
 	}
 	return nil
 }

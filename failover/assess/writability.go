@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -25,9 +24,10 @@ func (c *Cluster) WhyReadOnlyOnPurpose() *reason.Reason {
 	case r.Undo.Has(model.LateReadOnly) && term.Sub(c.endOf(r.PrimaryChange)) < lateFor:
 		return nil
 	case !c.Primary.Restarted:
-		return say.ReadOnlyWithoutRestart.Reason()
+		return reason.New("this server has not restarted since it was last writable, so someone must have set it read-only")
 	case !term.IsZero() && uptime-c.Primary.ReadAt.Sub(term) > unwatched:
-		return say.RestartedLongAgo.Reason(phrase.Duration(uptime))
+		return reason.Newf("this server restarted %s ago, long before the current leader began monitoring it, "+
+			"so someone may have set it read-only on purpose in the meantime", phrase.Duration(uptime))
 	}
 	return nil
 }
@@ -52,9 +52,9 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 			// ledger would have a recovery or another route, and a restored ledger has no routes. And a
 			// primary that syncs each commit has all that it has sent.
 		case !s.Fresh():
-			return say.MightBeWritable.Reason(s.Addr, s.Reach.Describe())
+			return reason.Newf("%s is unavailable (%s) and might be writable", s.Addr, s.Reach.Describe())
 		case s.IsWritableOrTop():
-			return say.AcceptsWrites.Reason(s.Addr)
+			return reason.Newf("%s accepts writes", s.Addr)
 		}
 		if s.Addr == c.PrimaryAddr || s.state == nil {
 			continue
@@ -63,7 +63,7 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 			return why
 		}
 		if st := c.Primary.state; !st.Lost.Intersect(st.Executed).Intersect(s.state.Received()).Empty() {
-			return say.PrimaryReusedGTIDs.Reason(s.Addr)
+			return reason.Newf("the primary lost transactions that %s still has, and has reused their GTIDs", s.Addr)
 		}
 	}
 	return nil
@@ -76,15 +76,18 @@ func (c *Cluster) WhyOthersKeepItReadOnly() *reason.Reason {
 // binary log.
 func (c *Cluster) HasMore(s *Server) *reason.Reason {
 	if src := c.channelByPosition(s, c.PrimaryAddr); src != nil && s.Fresh() && src.IO != topology.ThreadYes {
-		return say.DetachedWithoutGTID.Reason(s.Addr)
+		return reason.Newf("%s is not replicating from the primary. Without GTIDs, Remora cannot tell whether %s has transactions "+
+			"that the primary does not have", s.Addr, s.Addr)
 	}
 	extra := beyond(s.state, c.Primary.state.Executed).Subtract(c.savedBetween(s.Addr, time.Time{}, c.lastServed()))
 	extra = extra.Subtract(c.wroteOn(s, extra))
 	if !extra.Empty() {
-		return say.HasMoreThanPrimary.Reason(s.Addr, phrase.Count(extra.Count(), "transaction"), ClipSet(extra))
+		return reason.Newf("%s has %s that the primary does not have: %s", s.Addr, phrase.Count(extra.Count(), "transaction"),
+			ClipSet(extra))
 	}
 	if lost := c.Primary.StillLost(); !lost.Empty() && c.mayHaveAcknowledged(s) {
-		return say.MayHaveAcknowledgedLost.Reason(s.Addr, ClipSet(lost))
+		return reason.Newf("%s is unavailable and may have acknowledged transactions that the primary has lost: %s",
+			s.Addr, ClipSet(lost))
 	}
 	return nil
 }

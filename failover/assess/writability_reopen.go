@@ -3,7 +3,6 @@ package assess
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -16,18 +15,18 @@ func (c *Cluster) WhyUnfitForReturn() *reason.Reason {
 	from := c.Primary
 	switch {
 	case c.Intent.Reopening == model.ReopeningAbandoned:
-		return say.ReopeningAbandoned.Reason(from.Addr)
+		return reason.Newf("an attempt to reopen %s was abandoned", from.Addr)
 	case !c.lossByRestart(from, c.Intent).IsZero():
 		return reason.New(c.lossByRestart(from, c.Intent).Message)
 	case c.Server(c.SourceOf(from.Addr)) != nil:
-		return say.ReplicatesFrom.Reason(from.Addr, c.SourceOf(from.Addr))
+		return reason.Newf("%s replicates from %s", from.Addr, c.SourceOf(from.Addr))
 	case from.Obstacle != nil:
-		return say.ApplicationsCannotWrite.Reason(from.Addr, from.Obstacle)
+		return reason.Newf("applications cannot write to %s: %s", from.Addr, from.Obstacle)
 	case !from.LogBin || from.LogClosed:
-		return say.WritesNoBinlog.Reason(from.Addr)
+		return reason.Newf("%s does not write its binary log", from.Addr)
 	}
 	if s, ok := xslices.Find(c.Servers, c.mayHaveBeenOpened); ok {
-		return say.MayBePromoted.Reason(s.Addr)
+		return reason.Newf("%s may already have been promoted", s.Addr)
 	}
 	return nil
 }
@@ -49,14 +48,14 @@ func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 		return nil
 	}
 	if c.Primary.Commits.HasNoPlugin {
-		return say.LacksSemiSyncPlugin.Reason(c.PrimaryAddr)
+		return reason.Newf("%s does not have the semi-sync plugin", c.PrimaryAddr)
 	}
 	able := xslices.Filter(c.Servers, func(s *Server) bool {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
 	if len(able) < c.WaitCount(c.Primary) {
-		return say.TooFewCanAcknowledge.Reason(c.PrimaryAddr)
+		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
 	}
 	return nil
 }

@@ -2,10 +2,9 @@ package guard
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -39,13 +38,15 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 		return nil, nil
 	}
 	if only.Empty() {
-		return say.DeletesCopiedRelayLog.Reason(s.Addr), nil
+		return reason.Newf("deletes the relay log of %s, whose transactions exist elsewhere", s.Addr), nil
 	}
-	message := say.DeletesLastRelayLog(s.Addr, assess.ClipSet(only))
+	message := fmt.Sprintf("deletes the relay log of %s, which has the only copy of %s", s.Addr, assess.ClipSet(only))
 	if k.AcceptsLoss {
 		return reason.New(message), nil
 	}
-	return reason.New(message), refuse.LastCopyInRelayLog(k.step.Target, assess.ClipSet(only), AdviseSavingRelayLog(k.Cluster, s))
+	return reason.New(message), model.RefuseServer(k.step.Target, "last_copy",
+		"the relay log on %s may contain the only copy of %s, and Remora would have to delete it",
+		k.step.Target, assess.ClipSet(only)).Advising("%s", AdviseSavingRelayLog(k.Cluster, s))
 }
 
 // selectedChannel returns the only channel of a multi-source replica that the step changes, or nil.
@@ -74,7 +75,9 @@ func (k *check) keepsRelayLog() bool {
 // AdviseSavingRelayLog describes how to rejoin a replica whose relay log has the last copy of
 // transactions.
 func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
-	return say.SaveRelayLog(c.Snapshot.Cluster, s.Addr)
+	return fmt.Sprintf("if the SQL thread is running, wait until it has applied the transactions, so that Remora can save them. "+
+		"Otherwise copy the relay log files, read them with mysqlbinlog, and then run "+
+		"`remora server rejoin %s %s --allow-data-loss`", c.Snapshot.Cluster, s.Addr.ShellWord())
 }
 
 // refuseRevertWithoutPrimary keeps the binary logs that a survivor of the primary may need.
@@ -93,17 +96,19 @@ func (k *check) refuseRevertWithoutPrimary() *model.Refusal {
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
-	message := say.DeletesBinaryLogs(k.step.Target)
+	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
 	k.step.Limits.FormerReplicas = k.NamesOfNonReplicas(k.step.Target)
 	if holder, lost := k.LostByPrimary(); holder != nil {
-		return reason.New(message), refuse.PrimaryHasLost(holder.Addr, k.PrimaryAddr,
-			phrase.Count(lost.Count(), "transaction"), k.Snapshot.Cluster)
+		return reason.New(message), model.RefuseServer(holder.Addr, "last_copy", "primary %s has lost %s that %s still has",
+			k.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), holder.Addr).
+			Advising("promote a replica with `remora failover %s`", k.Snapshot.Cluster)
 	}
 	if no := k.refuseRevertWithoutPrimary(); no != nil {
 		return reason.New(message), no
 	}
 	if extra := k.ExtraOf(k.server); !k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra) {
-		return reason.New(message), refuse.UnsavedTransactions(k.step.Target, assess.ClipSet(extra))
+		return reason.New(message), model.RefuseServer(k.step.Target, "last_copy", "%s has the only copy of %s",
+			k.step.Target, assess.ClipSet(extra)).Advising("wait until Remora has saved them")
 	}
 	return reason.New(message), nil
 }
@@ -111,12 +116,13 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 // data refuses a clone that would delete the last copy of something. The description of an accepted
 // loss names the same.
 func (k *check) data() (*reason.Reason, *model.Refusal) {
-	message := say.DeletesData(k.step.Target)
+	message := fmt.Sprintf("deletes all data of %s", k.step.Target)
 	why := k.WhyLastCopy(k.server, assess.BeforeClone{Saves: k.IsPromotionOrCommand, Compares: k.ComparesTablesLater})
 	if why == nil {
 		return reason.New(message), nil
 	}
-	no := refuse.LastCopyOfRows(k.step.Target, why)
+	no := model.RefuseServer(k.step.Target, "last_copy", "%s may have the only copy of some rows: %s", k.step.Target, why).
+		Advising("back up the server, or verify that the primary has all rows. Then repeat the command with --allow-data-loss")
 	if k.AcceptsLoss {
 		return reason.Newf("%s, although %s", message, no.Message), nil
 	}
@@ -124,7 +130,7 @@ func (k *check) data() (*reason.Reason, *model.Refusal) {
 }
 
 func (k *check) rows() (*reason.Reason, *model.Refusal) {
-	return say.RevertsRows.Reason(assess.ClipSet(k.step.Until), k.step.Target), nil
+	return reason.Newf("reverts the rows of %s on %s", assess.ClipSet(k.step.Until), k.step.Target), nil
 }
 
 // isOutage reports whether writes are down, and not because Remora has paused them.
@@ -146,9 +152,9 @@ func (k *check) sessions() (*reason.Reason, *model.Refusal) {
 	case !k.step.BlocksWrites && k.step.Kind != model.Promote:
 		return nil, nil
 	case limits.NeedsEvidence:
-		return say.EndsProvenBlocker.Reason(s.Addr), nil
+		return reason.Newf("ends a session on %s only if the server shows that its lock blocks this step", s.Addr), nil
 	}
-	return say.EndsPossibleBlockers.Reason(s.Addr), nil
+	return reason.Newf("ends the sessions on %s that may hold a lock, if a lock blocks this step", s.Addr), nil
 }
 
 // limitKillsForReadOnly is [check.sessions] for a server that becomes read-only. A fence ends all
@@ -160,16 +166,16 @@ func (k *check) limitKillsForReadOnly() string {
 	isSiteSwitch := k.Intent == nil && k.step.GracePeriod > 0
 	isPlanned := isSwitchover || isSiteSwitch
 	if !isPlanned && (k.Intent != nil || (server.IsWritableOrTop() && !server.IsReplica())) {
-		return say.EndsAllSessions(server.Addr)
+		return fmt.Sprintf("ends all sessions of applications on %s", server.Addr)
 	}
 	limits.NeedsEvidence = true
 	limits.KeepsClients = !isPlanned || (k.NeedsProxy && len(k.Snapshot.Publications)+len(k.Snapshot.Files) == 0)
 	if t := k.RecentTest(server.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
-	text := say.InterruptsWrites(server.Addr)
+	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", server.Addr)
 	if !limits.KeepsClients {
-		return say.ThenEndsAllSessions(text)
+		return fmt.Sprintf("%s; then ends all sessions there, so that clients connect to the new primary", text)
 	}
 	limits.Attached = nil
 	for _, p := range k.Snapshot.Proxies {
@@ -177,7 +183,7 @@ func (k *check) limitKillsForReadOnly() string {
 			limits.Attached = append(limits.Attached, p.Attached...)
 		}
 	}
-	return text + say.ThenEndsPinnedSessions.When(isPlanned)
+	return text + phrase.When(isPlanned, "; then ends the sessions that ProxySQL cannot move")
 }
 
 // connection refuses a repair that replaces a working connection, if a new one would be refused.
@@ -193,7 +199,9 @@ func (k *check) connection() (*reason.Reason, *model.Refusal) {
 	}
 	source := k.Resolve(cmp.Or(k.step.Source, k.SourceOf(s.Addr)))
 	if t := k.RecentTest(source); t != nil && t.Replication != "" && s.Receives(k.SourceOf(s.Addr)) {
-		return nil, refuse.CouldNotReconnect(k.step.Target, source, t.Replication)
+		return nil, model.RefuseServer(k.step.Target, "replication_account",
+			"%s could not connect again, because %s rejects the replication account: %s", k.step.Target, source, t.Replication).
+			Advising("fix the replication account, see `remora doctor`")
 	}
-	return say.InterruptsReplication.Reason(s.Addr), nil
+	return reason.Newf("interrupts replication on %s for a moment", s.Addr), nil
 }

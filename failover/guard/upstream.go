@@ -1,9 +1,9 @@
 package guard
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,19 +16,21 @@ func (k *check) upstreamLog() (*reason.Reason, *model.Refusal) {
 	if unapplied.Empty() || k.keepsUpstreamLog(x) {
 		return nil, nil
 	}
-	message := say.DeletesUpstreamLog(s.Addr)
+	message := fmt.Sprintf("deletes the relay log of the upstream channel on %s", s.Addr)
 	lost := s.OnlyInUpstreamRelayLog()
 	if k.opensSite() { // it will never fetch them again
 		lost = unapplied
 	}
 	if lost.Empty() {
-		return say.ExistsElsewhere.Reason(message), nil
+		return reason.Newf("%s, whose transactions exist elsewhere", message), nil
 	}
-	message += say.MayBeLastCopy(assess.ClipSet(lost))
+	message += fmt.Sprintf(", which may have the only copy of %s", assess.ClipSet(lost))
 	if k.AcceptsLoss || k.isFence() {
 		return reason.New(message), nil
 	}
-	return reason.New(message), refuse.LastCopyInUpstreamLog(k.step.Target, assess.ClipSet(lost), k.keepUpstreamLog(x))
+	return reason.New(message), model.RefuseServer(k.step.Target, "last_copy",
+		"%s has received %s from the upstream and has not applied that, so its relay log may have the only copy",
+		k.step.Target, assess.ClipSet(lost)).Advising("%s", k.keepUpstreamLog(x))
 }
 
 func (k *check) keepsUpstreamLog(x *assess.Channel) bool {
@@ -63,16 +65,17 @@ func (k *check) isFence() bool {
 // keepUpstreamLog describes how to apply the relay log, and how to give it up.
 func (k *check) keepUpstreamLog(x *assess.Channel) string {
 	if x.SQL == topology.ThreadYes {
-		return say.AwaitApplied
+		return "wait until it has applied these transactions"
 	}
-	keep := say.FixUpstreamApplier
+	keep := "correct any error of the SQL thread of that channel, and start only that thread"
 	if x.GTID && k.server.StartDeletesRelayLogOf(x) {
-		keep = say.KeepChannelStopped
+		keep = "do not start that channel, because MariaDB would delete its relay log; " +
+			"see docs/optional/standby.md#an-unapplied-relay-log"
 	}
 	if k.opensSite() {
-		return say.OrForceTakeover(keep, k.Snapshot.Cluster)
+		return fmt.Sprintf("%s. To give up these transactions, run `remora site takeover %s --force`", keep, k.Snapshot.Cluster)
 	}
-	return say.OrRemoveChannel(keep)
+	return fmt.Sprintf("%s. To give up these transactions, stop the channel, and remove it with RESET REPLICA ALL", keep)
 }
 
 // RefuseOpening returns the reason why the guard will not let the top server become the primary of

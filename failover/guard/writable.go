@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -82,6 +80,8 @@ func MakeWritable(c *assess.Cluster, cause Cause, why string) (model.Step, *mode
 	return step, RefuseWritable(c, cause)
 }
 
+const seeStatus = "see `remora status`"
+
 func keepReadOnly(c *assess.Cluster, rule, remedy string, why *reason.Reason) *model.Refusal {
 	if why == nil {
 		return nil
@@ -91,70 +91,71 @@ func keepReadOnly(c *assess.Cluster, rule, remedy string, why *reason.Reason) *m
 
 func refuseReversed(c *assess.Cluster) *model.Refusal {
 	if in := c.Intent; in != nil && in.IsReversed() {
-		return keepReadOnly(c, "open_intent", say.SeeStatus, reason.Newf("%s %s %s", in.Kind, in.ID, in.DescribeState()))
+		return keepReadOnly(c, "open_intent", seeStatus, reason.Newf("%s %s %s", in.Kind, in.ID, in.DescribeState()))
 	}
 	return nil
 }
 
 func refuseDuringSiteSwitch(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, "site", say.SeeSiteHelp,
-		say.SiteState.If(c.IsChangingRole(), c.Site.State))
+	return keepReadOnly(c, "site", "see `remora site --help`",
+		reason.If(c.IsChangingRole(), "the state of this site is %s", c.Site.State))
 }
 
 func refuseByPolicy(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleManual, say.SeeStatus,
-		say.PolicyKeepsReadOnly.If(c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever))
+	return keepReadOnly(c, model.RuleManual, seeStatus,
+		reason.If(c.Policy.Repair.ReadOnlyPrimary == policy.ReadOnlyNever,
+			"`repair.read_only_primary` is set to `never` in the policy"))
 }
 
 func refuseSetOnPurpose(c *assess.Cluster) *model.Refusal {
 	if c.Policy.Repair.ReadOnlyPrimary != policy.ReadOnlyRestarted {
 		return nil
 	}
-	return keepReadOnly(c, model.RuleManual, say.SeeStatus, c.WhyReadOnlyOnPurpose())
+	return keepReadOnly(c, model.RuleManual, seeStatus, c.WhyReadOnlyOnPurpose())
 }
 
 // refuseOverruling keeps the choice of a person, and the decision to replace a running primary.
 func refuseOverruling(c *assess.Cluster) *model.Refusal {
 	in := c.Intent
-	return keepReadOnly(c, model.RuleTarget, say.SeeStatus,
-		say.RecoveryHasTarget.If(in.Chosen || !in.WasDead, in.Kind, in.ID, in.To))
+	return keepReadOnly(c, model.RuleTarget, seeStatus,
+		reason.If(in.Chosen || !in.WasDead, "%s %s was started to make %s the primary", in.Kind, in.ID, in.To))
 }
 
 func refuseWithoutRoute(c *assess.Cluster) *model.Refusal {
 	if c.PrimaryAddr == "" {
-		return keepReadOnly(c, "route", say.SeeStatus, say.NoRoute.Reason())
+		return keepReadOnly(c, "route", seeStatus, reason.New("the proxies have no primary to send writes to"))
 	}
 	mode := c.Snapshot.Route.Mode
-	return keepReadOnly(c, "route", say.SeeStatus, say.RouteMode.If(mode != topology.Open, mode))
+	return keepReadOnly(c, "route", seeStatus, reason.If(mode != topology.Open, "its route is %s", mode))
 }
 
 func refuseInDowntime(c *assess.Cluster) *model.Refusal {
 	if c.Downtime(c.PrimaryAddr) == nil {
 		return nil
 	}
-	return keepReadOnly(c, model.RulePrimaryDowntime, say.SeeStatus, c.DescribeDowntime(c.PrimaryAddr))
+	return keepReadOnly(c, model.RulePrimaryDowntime, seeStatus, c.DescribeDowntime(c.PrimaryAddr))
 }
 
 func refuseUnread(c *assess.Cluster) *model.Refusal {
 	if c.Primary.Fresh() {
 		return nil
 	}
-	return keepReadOnly(c, model.RuleStale, say.SeeStatus,
-		say.Unavailable.Reason(c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr)))
+	return keepReadOnly(c, model.RuleStale, seeStatus,
+		reason.Newf("%s is unavailable (%s)", c.PrimaryAddr, c.WhyUnreadable(c.PrimaryAddr)))
 }
 
 func refuseAnySource(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleSources, say.SeeStatus,
-		say.HasSource.If(c.Primary.IsReplica(), c.SourceOf(c.PrimaryAddr)))
+	return keepReadOnly(c, model.RuleSources, seeStatus,
+		reason.If(c.Primary.IsReplica(), "it replicates from %s", c.SourceOf(c.PrimaryAddr)))
 }
 
 func refuseSourceOutsideOfRing(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleSources, say.RemoveSourceFirst,
-		say.ReplicatesFrom.If(c.Primary.IsReplica() && c.RingPartner() == nil, c.PrimaryAddr, c.SourceOf(c.PrimaryAddr)))
+	return keepReadOnly(c, model.RuleSources, "if it is the primary, run `STOP REPLICA; RESET REPLICA ALL` on it first",
+		reason.If(c.Primary.IsReplica() && c.RingPartner() == nil, "%s replicates from %s", c.PrimaryAddr, c.SourceOf(c.PrimaryAddr)))
 }
 
 func refuseUnfitForReturn(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleWrites, say.SeeStatus, c.WhyUnfitForReturn())
+	return keepReadOnly(c, model.RuleWrites, seeStatus, c.WhyUnfitForReturn())
 }
 
 func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
@@ -162,15 +163,16 @@ func refuseSecondWriter(c *assess.Cluster) *model.Refusal {
 	if !ok {
 		return nil
 	}
-	return refuse.SecondWriter(s.Addr)
+	return model.RefuseServer(s.Addr, "writable", "%s accepted writes when Remora last read it", s.Addr).
+		Advising("make it read-only first, or stop it")
 }
 
 func refuseIfOthersHaveMore(c *assess.Cluster) *model.Refusal {
 	return keepReadOnly(c, model.RuleLastCopy,
-		say.FollowStatusOrAcceptLoss,
+		"follow the next step of `remora status`. To continue without these transactions, add --allow-data-loss",
 		c.WhyOthersKeepItReadOnly())
 }
 
 func refuseIfCommitsWouldWait(c *assess.Cluster) *model.Refusal {
-	return keepReadOnly(c, model.RuleAcknowledgements, say.SeeStatus, c.WhyCommitsWouldWait())
+	return keepReadOnly(c, model.RuleAcknowledgements, seeStatus, c.WhyCommitsWouldWait())
 }

@@ -46,38 +46,6 @@ type Finding struct {
 // Subject returns the server or node that the finding is about; empty: the cluster.
 func (x *Finding) Subject() string { return cmp.Or(string(x.Server), x.Node) }
 
-// Refusal is a reason why Remora does not do something.
-type Refusal struct {
-	// Rule is the code of the rule, such as "anti_flap".
-	Rule string `json:"rule"`
-	// Subject is the server that the refusal concerns.
-	Subject topology.Addr `json:"subject,omitempty"`
-	// Title is a summary of at most twelve words.
-	Title string `json:"title"`
-	// Message describes what is refused and why, with the evidence.
-	Message string `json:"message"`
-	// Causes are what Remora has observed of the reason.
-	Causes []Cause `json:"causes,omitempty"`
-	// Remedy describes what an operator can do about it.
-	Remedy string `json:"remedy"`
-	// Command is a shell command for Remedy.
-	Command string `json:"command,omitempty"`
-	// Overridable is true if a forced request overrides this refusal.
-	Overridable bool `json:"overridable,omitempty"`
-	// Effect describes what happens because the refusal is overridden. Other refusals do not have it.
-	Effect string `json:"effect,omitempty"`
-	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
-	Action *advice.Action `json:"-"`
-}
-
-func (r Refusal) String() string { return r.Message + "; " + r.Remedy }
-
-// Proposing sets the action of the refusal, and returns the refusal.
-func (r *Refusal) Proposing(a advice.Action) *Refusal {
-	r.Action = &a
-	return r
-}
-
 // Candidate is a server with the reasons for and against its promotion.
 type Candidate struct {
 	Addr topology.Addr `json:"addr"`

@@ -2,11 +2,10 @@ package operation
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -26,10 +25,11 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	}
 	s := c.Server(op.Server)
 	if s.Writable() {
-		op.Warnings = append(op.Warnings, say.WillBeReadOnly(s.Addr))
+		op.Warnings = append(op.Warnings, fmt.Sprintf("Remora will set %s read-only, so writes to it will fail.", s.Addr))
 	}
 	if !s.Errant.Empty() {
-		op.Warnings = append(op.Warnings, say.WillBeErrant(s.Addr, phrase.Count(s.Errant.Count(), "transaction")))
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s has %s that the primary lacks, which Remora will report as errant.",
+			s.Addr, phrase.Count(s.Errant.Count(), "transaction")))
 	}
 	return op, nil
 }
@@ -38,23 +38,26 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 func refuseAdmission(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	a, s := op.Server, c.Server(op.Server)
 	if !c.Primary.Fresh() || c.Intent != nil {
-		return refuse.AdmissionWithoutPrimary(a)
+		return model.RefuseServer(a, "primary", "the primary is unavailable").
+			Advising("wait until `remora status` shows a healthy primary")
 	}
 	if no := s.RefuseGroupMember(); no != nil {
 		return no
 	}
 	if !c.ReplicatesFrom(a, c.PrimaryAddr) || s.IsLeftAlone() {
-		return refuse.NotPlainReplica(a, op.Cluster)
+		return model.RefuseServer(a, "target", "the server at %s is not a plain replica of cluster %s", a, op.Cluster).
+			Advising("check the report_host of the replica, and its replication channels")
 	}
 	for _, o := range c.Servers {
 		if o != s && o.Fresh() && o.IsSameProcess(s) {
-			return refuse.OtherName(a, o.Addr)
+			return model.RefuseServer(a, "target", "%s is another name of %s", a, o.Addr).Advising("set report_host on that server")
 		}
 	}
 	// A writable server with replicas may be the primary of another cluster.
 	mayBeClosed := c.Policy.Repair.WritableReplica && !s.HasReplicas()
 	if s.Writable() && !mayBeClosed {
-		return refuse.WritableStranger(a, say.HasReplicasToo.When(s.HasReplicas()))
+		return model.RefuseServer(a, "writable", "%s is writable%s", a, phrase.When(s.HasReplicas(),
+			", and other servers replicate from it")).Advising("if no application writes there, run `SET GLOBAL read_only=1` on it")
 	}
 	return nil
 }

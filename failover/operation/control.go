@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
@@ -31,8 +29,8 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 		op.State, op.Message = model.OperationFailed, failure
 		return op
 	case failure != "" && hasOnlyTriedToSave(&op, steps):
-		op = failed(op, say.ExtraNotSaved(failure))
-		op.Remedy = say.ContinueWithoutSaving
+		op = failed(op, fmt.Sprintf("the extra transactions were not saved: %s", failure))
+		op.Remedy = "to continue without saving the transactions, back up the server, and repeat the command with --allow-data-loss"
 		return op
 	case failure != "":
 		return failed(op, fmt.Sprintf("%s failed: %s", describeWork(&op), failure))
@@ -64,22 +62,22 @@ func hasOnlyTriedToSave(op *model.Operation, steps []model.StepResult) bool {
 // Reject ends an addition whose server no longer passes the checks of the request.
 func Reject(op model.Operation, no model.Refusal) model.OperationChange {
 	op.State, op.Message = model.OperationFailed, no.Message
-	op.Remedy = say.ThenAddAgain(no.Remedy)
+	op.Remedy = fmt.Sprintf("%s. Then run `remora server add` again", no.Remedy)
 	return model.OperationChange{Operation: op, Forget: op.Server}
 }
 
 func describeWork(op *model.Operation) string {
 	switch t := op.Current(); t.Phase {
 	case model.PhaseCommand:
-		return say.RestartWork(op.Command, t.Server)
+		return fmt.Sprintf("the command %q for %s", op.Command, t.Server)
 	case model.PhaseCopying:
-		return say.CopyWork(t.Donor, t.Server)
+		return fmt.Sprintf("the copy from %s to %s", t.Donor, t.Server)
 	case model.PhaseReverting:
-		return say.RevertWork(t.Server)
+		return fmt.Sprintf("reverting the transactions on %s", t.Server)
 	case model.PhaseSwitching:
 		return "the switchover"
 	default:
-		return say.AttachWork(t.Server)
+		return fmt.Sprintf("starting replication on %s", t.Server)
 	}
 }
 
@@ -88,24 +86,26 @@ func failed(op model.Operation, why string) model.Operation {
 	op.State, op.Message = model.OperationFailed, why
 	switch t := op.Current(); t.Phase {
 	case model.PhaseCommand:
-		op.Remedy = say.CheckCommand(t.Server, resumeCommand(&op))
+		op.Remedy = fmt.Sprintf("make sure that the command has ended, and check %s, which stays drained. "+
+			"If the command has done its work, %s. To run it again, add --repeat", t.Server, resumeCommand(&op))
 	case model.PhaseCopying:
-		op.Remedy = say.CheckCopy(t.Server, resumeCommand(&op))
+		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy again, %s",
+			t.Server, resumeCommand(&op))
 	case model.PhaseReverting:
-		op.Remedy = say.CorrectThen(discardCommand(&op)) +
+		op.Remedy = fmt.Sprintf("correct the cause. Then %s", discardCommand(&op)) +
 			". If the cause says to clone the server, use --clone instead of --discard"
 	default:
-		op.Remedy = say.CorrectThen(resumeCommand(&op))
+		op.Remedy = fmt.Sprintf("correct the cause. Then %s", resumeCommand(&op))
 	}
 	return op
 }
 
 func discardCommand(op *model.Operation) string {
-	return say.DiscardAgain(op.Cluster, op.Server)
+	return fmt.Sprintf("run `remora server rejoin %s %s --discard` again", op.Cluster, op.Server.ShellWord())
 }
 
 func resumeCommand(op *model.Operation) string {
-	return say.ResumeOperation(op.ID)
+	return fmt.Sprintf("run `remora operation resume %s`", op.ID)
 }
 
 // Signal is what an operator asks of an existing operation.
@@ -127,15 +127,15 @@ func Control(c *assess.Cluster, op model.Operation, signal Signal, by string, no
 	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
 	switch {
 	case signal == Cancel && canCancelAtOnce(&op, t):
-		return cancelled(c, op, say.CancelledBy(by)), nil
+		return cancelled(c, op, fmt.Sprintf("%s has cancelled it", by)), nil
 	case !op.IsOpen() && (!hasFailed || signal == Pause):
-		return op, refuse.OperationEnded(&op, op.State)
+		return op, model.Refuse("request", "%s has ended: %s", &op, op.State).Advising("start a new operation")
 	case (op.Kind.IsOfSite() || op.Kind == model.MoveReplicas) && signal != Cancel:
-		return op, refuse.CannotPause(&op)
+		return op, model.Refuse("request", "%s cannot be paused or resumed", &op).Advising("cancel it, or repeat the command")
 	case signal == Cancel:
-		op.State, op.IsCancelling, op.Message, op.Remedy = model.OperationPaused, true, say.CancelledBy(by), ""
+		op.State, op.IsCancelling, op.Message, op.Remedy = model.OperationPaused, true, fmt.Sprintf("%s has cancelled it", by), ""
 	case signal == Pause && op.State != model.OperationPaused:
-		op.State, op.Message, op.Remedy = model.OperationPaused, say.PausedBy(by), resumeCommand(&op)
+		op.State, op.Message, op.Remedy = model.OperationPaused, fmt.Sprintf("%s has paused it", by), resumeCommand(&op)
 	case signal != Pause:
 		return resume(c, op, signal == Repeat, now)
 	}
@@ -146,7 +146,7 @@ func cancelled(c *assess.Cluster, op model.Operation, why string) model.Operatio
 	op.State, op.Message, op.Remedy = model.OperationCancelled, why, ""
 	t := cmp.Or(op.Current(), &model.Task{})
 	if d := c.Downtime(t.Server); d != nil && d.IsDrain() {
-		op.Remedy = say.StillDrained(t.Server, op.Cluster)
+		op.Remedy = fmt.Sprintf("%s is still drained; run `remora server undrain %s %s`", t.Server, op.Cluster, t.Server.ShellWord())
 	}
 	return op
 }
@@ -156,16 +156,18 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 	t, hasFailed := cmp.Or(op.Current(), &model.Task{}), op.State == model.OperationFailed
 	switch s := c.Server(t.Server); {
 	case repeats && (!hasFailed || op.Command == "" || t.BootID == ""):
-		return op, refuse.NotStoppedAfterCommand(&op)
+		return op, model.Refuse("request", "%s has not stopped after its command", &op).Advising("resume without --repeat")
 	case c.Operations.Conflict(&op) != nil:
 		return op, refuseConflict(c.Operations.Conflict(&op))
 	case !hasFailed: // a paused task continues in its phase
 	case op.Discard && t.Phase == model.PhaseReverting: // the server may have more rows by now
-		return op, refuse.RevertNeedsConfirmation(op.Server, discardCommand(&op))
+		return op, model.RefuseServer(op.Server, "request", "a new attempt to revert needs a new confirmation").
+			Advising("%s", discardCommand(&op))
 	case repeats:
 		t.Phase = model.PhaseDraining
 	case t.Phase == model.PhaseCommand && s.Fresh() && !s.RestartedSince(t.BootID):
-		return op, refuse.NotRestartedSinceCommand(s.Addr)
+		return op, model.RefuseServer(s.Addr, "request", "%s has not restarted since the command began", s.Addr).
+			Advising("to run the command again, add --repeat. Or restart the server yourself first")
 	case t.Phase == model.PhaseCommand:
 		t.Phase = model.PhaseStarting
 	case t.Phase == model.PhaseCatchingUp && !op.IsRejoin() && op.Kind != model.SiteRebuild:
@@ -190,7 +192,8 @@ func WithNextSteps(list model.Operations, downtimes []model.Downtime) model.Oper
 		})
 		isLatest := !slices.ContainsFunc(list[n+1:], func(o model.Operation) bool { return o.Server == op.Server })
 		if op.Kind == model.DrainServer && op.State == model.OperationSucceeded && isDrained && isLatest {
-			list[n].Remedy = say.MayStopServer(op.Cluster, op.Server)
+			list[n].Remedy = fmt.Sprintf("you can stop the server. Afterwards, run `remora server undrain %s %s`",
+				op.Cluster, op.Server.ShellWord())
 		}
 	}
 	return list

@@ -1,11 +1,11 @@
 package operation
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/moves"
 	"github.com/remora-ha/remora/failover/routing"
@@ -64,9 +64,9 @@ func (t *decider) moving() Action {
 	case hasWaitedEnough: // the leader could not read all servers
 		return t.failMove(t.op.Progress.Activity)
 	case t.task.StepCount >= maxMoveSteps:
-		return t.failMove(say.ReplicaKeepsChanging)
+		return t.failMove("the replica did not stay in the requested state; another user or tool may be changing it")
 	case t.mayStillGetReads():
-		return Action{Activity: say.AwaitingEndOfNewReads(t.task.Server)}
+		return Action{Activity: fmt.Sprintf("waiting until %s gets no new reads", t.task.Server)}
 	}
 	return Action{Activity: steps[0].String(), Steps: steps[:1], Primary: t.PrimaryAddr}
 }

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -98,18 +96,19 @@ func Next(c *assess.Cluster, op model.Operation, now time.Time) Action {
 	case op.State == model.OperationPaused && !t.mustFinishCurrentServer():
 		return t.paused()
 	case c.Intent != nil:
-		return Action{Activity: say.AwaitingRecovery(c.Intent.Kind, c.Intent.ID)}
+		return Action{Activity: fmt.Sprintf("waiting for the end of %s %s", c.Intent.Kind, c.Intent.ID)}
 	case c.Observed:
 		return t.blocked(new(c.RefuseObserved()))
 	case op.Kind == model.SiteRebuild:
 		return t.rebuilding()
 	case op.Kind == model.UndrainServer && c.ActiveRejoin(op.Server) != nil:
 		rejoin := c.ActiveRejoin(op.Server)
-		return Action{Activity: say.AwaitingOperation(rejoin, rejoin.ID)}
+		return Action{Activity: fmt.Sprintf("waiting for %s (operation %s)", rejoin, rejoin.ID)}
 	case t.task == nil:
 		return t.begin()
 	case t.server == nil:
-		return t.blocked(refuse.NotAMember(t.task.Server))
+		return t.blocked(model.RefuseServer(t.task.Server, "target", "%s is not a server of the cluster", t.task.Server).
+			Advising("add it again, unless you cancel the operation"))
 	}
 	return phases[t.task.Phase](t)
 }
@@ -123,7 +122,7 @@ func (t *decider) mustFinishCurrentServer() bool {
 
 func (t *decider) scheduled() Action {
 	if t.now.Before(t.op.StartAt) {
-		return Action{Activity: say.StartsIn(phrase.Duration(t.op.StartAt.Sub(t.now)))}
+		return Action{Activity: fmt.Sprintf("starts in %s", phrase.Duration(t.op.StartAt.Sub(t.now)))}
 	}
 	started, no := t.op, t.RefuseInactive()
 	started.Warnings = nil
@@ -131,19 +130,19 @@ func (t *decider) scheduled() Action {
 		no = planTasks(t.Cluster, &started)
 	}
 	if t.op.State == model.OperationPaused {
-		no = refuse.ScheduledWhilePaused(phrase.Colon(t.op.Message))
+		no = model.Refuse("paused", "it is paused%s", phrase.Colon(t.op.Message)).Advising("resume it")
 	}
 	switch {
 	case t.now.Sub(t.op.StartAt) > StartWindow:
-		why := say.NoLeaderAvailable
+		why := "no leader was available"
 		if no != nil && t.op.Progress.Activity != "" { // otherwise this leader is new
 			why = no.Message
 		}
-		t.op.State, t.op.Remedy = model.OperationExpired, say.ScheduleAgain
-		t.op.Message = say.MissedStart(phrase.Duration(StartWindow), why)
+		t.op.State, t.op.Remedy = model.OperationExpired, "schedule it again"
+		t.op.Message = fmt.Sprintf("it could not start within %s after its time: %s", phrase.Duration(StartWindow), why)
 		return t.commit()
 	case no != nil:
-		return Action{Activity: say.CannotStartYet(no.Message)}
+		return Action{Activity: fmt.Sprintf("cannot start yet: %s", no.Message)}
 	}
 	t.op.Tasks, t.op.State, t.op.StartedAt = started.Tasks, model.OperationRunning, t.now
 	return t.commit()
@@ -167,7 +166,7 @@ func (t *decider) withdraw() Action {
 	d := t.Downtime(t.task.Server)
 	if t.task.BootID != "" && d != nil {
 		t.task.Phase = model.PhaseCommand
-		t.op = failed(t.op, say.CommandNotRepeated(phrase.Colon(t.op.Message)))
+		t.op = failed(t.op, fmt.Sprintf("the command was not repeated%s", phrase.Colon(t.op.Message)))
 		if t.op.IsCancelling {
 			t.op = cancelled(t.Cluster, t.op, t.op.Message)
 		}
@@ -247,7 +246,7 @@ func (t *decider) switchOver() Action {
 	}
 	if t.op.PauseBeforeSwitchover {
 		t.op.PauseBeforeSwitchover, t.op.State = false, model.OperationPaused
-		t.op.Message = say.SwitchoverNeedsConfirmation
+		t.op.Message = "all replicas are done, and the switchover needs a confirmation"
 		t.op.Remedy = resumeCommand(&t.op)
 		return t.commit()
 	}
@@ -264,13 +263,13 @@ func (t *decider) switching() Action {
 	case t.server != t.Primary:
 		return t.enter(model.PhaseWaiting)
 	case t.Preparation != nil && t.Preparation.Request == t.op.Switchover: // the request fails if the target is too slow
-		return Action{Activity: say.WritesContinue(t.Preparation.DescribeWrites(), t.Preparation.Message),
+		return Action{Activity: fmt.Sprintf("writes %s while %s", t.Preparation.DescribeWrites(), t.Preparation.Message),
 			Switchover: switchoverRequest(&t.op)}
 	}
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
 	}
-	return Action{Activity: say.SwitchingOver(t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
+	return Action{Activity: fmt.Sprintf("switching over from %s", t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
 }
 
 func (t *decider) draining() Action {
@@ -283,19 +282,20 @@ func (t *decider) draining() Action {
 	}
 	nodes, hasNewReads := routing.NodesStillReading(&t.Snapshot, a)
 	if len(nodes) > 0 && (hasNewReads || t.op.EndReadsAfter == 0 || t.now.Sub(t.task.Since) < t.op.EndReadsAfter.D()) {
-		return t.await(say.EndSessionsOrReads, say.ReadsToEnd(a, phrase.List(nodes)))
+		return t.await("end these sessions, or repeat the command with --end-reads-after", fmt.Sprintf(
+			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes)))
 	}
 	switch {
 	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
 	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
-		return t.await(say.FindSlowReplicas, say.ReplicasToReceive(a))
+		return t.await("find out why they are slow", fmt.Sprintf("other replicas to receive the commits that %s has acknowledged", a))
 	case t.op.Kind == model.DrainServer:
 		return t.finishDrain()
 	}
 	t.task.BootID = cmp.Or(t.server.BootID(), t.server.Record.BootID)
 	action := t.enter(model.PhaseCommand)
-	action.Activity, action.Restart = say.RunningCommand(t.op.Command, a), a
+	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
 	return action
 }
 
@@ -317,7 +317,7 @@ func (t *decider) interrupted() Action {
 		return t.enter(model.PhaseWaiting)
 	}
 	t.op.IsInterrupted = true
-	t.op = failed(t.op, say.ResultUnknown(describeWork(&t.op)))
+	t.op = failed(t.op, fmt.Sprintf("the leader changed, so the result of %s is unknown", describeWork(&t.op)))
 	return t.commit()
 }
 
@@ -338,24 +338,27 @@ func (t *decider) starting() Action {
 	case t.op.Kind == model.RollingRestart && d != nil && !isDrainOf(&t.op, d):
 		return t.blocked(refuseDrained(t.Cluster, s))
 	case isInSameRun && s.ReadAt.Sub(t.task.Since) > stopTime:
-		return t.fail(refuse.NotRestarted(s.Addr, phrase.Duration(stopTime)))
+		return t.fail(model.RefuseServer(s.Addr, "timeout", "the command has succeeded, but %s has not restarted within %s",
+			s.Addr, phrase.Duration(stopTime)).Advising("restart the server yourself, or correct the command and use --repeat"))
 	case t.op.Kind == model.UndrainServer && s.IsEmpty(): // a drain would prevent its copy
 		a := t.enter(model.PhaseAttaching)
 		a.Change.Undrain = s.Addr
 		return a
 	case isInSameRun, !s.Fresh():
-		return t.await(say.StartServer, say.ServerTo(s.Addr, cmp.Or(phrase.When(s.Fresh(), "restart"), "start")))
+		return t.await("start the server", fmt.Sprintf("%s to %s", s.Addr, cmp.Or(phrase.When(s.Fresh(), "restart"), "start")))
 	case t.op.Series != "" && s.Series != t.op.Series:
-		return t.fail(refuse.WrongVersion(s.Addr, s.Version, t.op.Series))
+		return t.fail(model.RefuseServer(s.Addr, "version", "%s runs version %s after the command, and not %s",
+			s.Addr, s.Version, t.op.Series).Advising("correct the command, and use --repeat"))
 	case t.op.Series == "" && t.task.Series != "" && s.Series != t.task.Series:
 		t.op.Series, t.op.State = s.Series, model.OperationPaused
-		t.op.Message = say.UncheckedUpgrade(s.Addr, s.Version)
-		t.op.Remedy = say.RestartWithUpgrade(t.op.ID, s.Series)
+		t.op.Message = fmt.Sprintf("the command has upgraded %s to version %s, and nothing was checked for that", s.Addr, s.Version)
+		t.op.Remedy = fmt.Sprintf("run `remora operation cancel %s`, and start again with --upgrade-to %s", t.op.ID, s.Series)
 	}
 	next := model.PhaseAttaching
 	if s == t.Primary || (!s.Replicates() && wasStoppedBefore(s, d)) {
 		next = model.PhaseDone
-		t.op.Warnings = append(slices.Clone(t.op.Warnings), say.StaysStopped.When(s != t.Primary, s.Addr))
+		t.op.Warnings = append(slices.Clone(t.op.Warnings), phrase.When(s != t.Primary,
+			"Replication on %s stays stopped, because somebody had stopped it before the drain.", s.Addr))
 		t.op.Warnings = slices.DeleteFunc(t.op.Warnings, func(w string) bool { return w == "" })
 	}
 	a := t.enter(next)
@@ -403,14 +406,16 @@ func (t *decider) attaching() Action {
 	case s == t.Primary:
 		return t.enter(model.PhaseDone)
 	case t.op.Kind == model.RejoinServer && t.IsDead(t.PrimaryAddr) && t.IsReturnedPrimary(s): // it awaits a failover
-		no = refuse.PrimaryUnavailable(t.PrimaryAddr)
+		no = model.RefuseServer(t.PrimaryAddr, "primary", "primary %s is unavailable", t.PrimaryAddr).Advising("see `remora status`")
 	case !t.op.IsRejoin() && s.IsEmpty(): // the policy may begin a copy
-		no = refuse.EmptyServer(s.Addr, t.op.Cluster)
+		no = model.RefuseServer(s.Addr, "stopped", "%s is empty", s.Addr).
+			Advising("run `remora server add %s %s`", t.op.Cluster, s.Addr.ShellWord())
 	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsHold()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: s.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
 	case s.Record.Manual.IsHold(), s.IsReplica() && s.Channel().HasUntil:
-		no = refuse.StoppedByOperator(s.Addr)
+		no = model.RefuseServer(s.Addr, "stopped", "an operator has stopped replication on %s", s.Addr).
+			Advising("run `remora replica start %s`", s.Addr.ShellWord())
 	case !s.Fresh() || s.Channel().IsStopped():
 		steps, no = moves.Remaining(t.Cluster, model.Move{Server: s.Addr, Action: model.MoveStart})
 	}
@@ -446,7 +451,7 @@ func (t *decider) catchingUp() Action {
 	test := t.LastTest(s.Addr)
 	isCurrent := test != nil && t.Snapshot.TakenAt.Sub(test.At) <= t.now.Sub(t.task.Since)
 	if !isCurrent || (no != nil && t.Snapshot.TakenAt.Sub(test.At) > retestAfter) {
-		a := t.await(say.SeeDoctor, say.PreflightOf(s.Addr))
+		a := t.await("see `remora doctor`", fmt.Sprintf("the preflight of %s", s.Addr))
 		if isCurrent {
 			a = t.blocked(no)
 		}
@@ -474,17 +479,17 @@ func (t *decider) setGoalIfUnset() bool {
 func (t *decider) refuseBroken() *model.Refusal {
 	switch s := t.server; {
 	case !t.Primary.Fresh():
-		return refuse.PrimaryUnavailable(t.PrimaryAddr)
+		return model.RefuseServer(t.PrimaryAddr, "primary", "primary %s is unavailable", t.PrimaryAddr).Advising("see `remora status`")
 	case !s.Fresh():
-		return refuse.ServerUnavailable(s.Addr, s.Reach.Describe())
+		return model.RefuseServer(s.Addr, "stale", "%s is unavailable (%s)", s.Addr, s.Reach.Describe()).Advising("start the server")
 	case s.Writable():
-		return refuse.WritableAfterStart(s.Addr)
+		return model.RefuseServer(s.Addr, "writable", "%s is writable", s.Addr).Advising("set read_only in its option file")
 	case s.IsTainted():
-		return refuse.IncompleteData(s.Addr, s.Integrity.Message)
+		return model.RefuseServer(s.Addr, "incomplete", "%s", s.Integrity.Message).Advising("see `remora status`")
 	case !s.Replicates() || !t.ReplicatesFrom(s.Addr, t.PrimaryAddr):
 		x := cmp.Or(s.Channel(), &assess.Channel{})
-		return refuse.NotReplicating(s.Addr, phrase.Colon(cmp.Or(x.SQLError,
-			x.IOError)))
+		return model.RefuseServer(s.Addr, "stopped", "%s does not replicate%s", s.Addr, phrase.Colon(cmp.Or(x.SQLError, x.IOError))).
+			Advising("see `remora status`")
 	}
 	return nil
 }
@@ -495,10 +500,10 @@ func refusePreflightProblems(c *assess.Cluster, s *assess.Server) *model.Refusal
 		return &list[0]
 	}
 	if why := c.DescribeRefusedUsers(s.Addr); why != nil {
-		return refuse.UsersRefused(s.Addr, why)
+		return model.RefuseServer(s.Addr, "users", "%s", why).Advising("correct these accounts, or load their authentication plugin")
 	}
 	if s.Unread != "" {
-		return refuse.StatusUnreadable(s.Addr, s.Unread)
+		return model.RefuseServer(s.Addr, "preflight", "%s", s.Unread).Advising("after an upgrade of MariaDB, run mariadb-upgrade")
 	}
 	return nil
 }
@@ -511,11 +516,12 @@ func (t *decider) refuseUnused() *model.Refusal {
 	mayLackCommits := s.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
 	switch {
 	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
-		return refuse.NotAcknowledgingYet(s.Addr)
+		return model.RefuseServer(s.Addr, "acknowledgements", "%s does not acknowledge commits yet", s.Addr).
+			Advising("see `remora doctor`")
 	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil:
 		return nil
 	case !routing.AllSendReads(&t.Snapshot, s.Addr):
-		return refuse.NoReadsYet(s.Addr)
+		return model.RefuseServer(s.Addr, "readers", "%s gets no reads yet", s.Addr).Advising("see `remora status`")
 	}
 	return nil
 }
@@ -532,7 +538,7 @@ func (t *decider) enter(phase model.Phase) Action {
 // awaitCatchUp waits for the replica of the task. A rolling restart may slow down writes for it,
 // because it would otherwise never reach its switchover.
 func (t *decider) awaitCatchUp(behind *reason.Reason) Action {
-	a := t.await(say.AwaitSlowReplica, say.ToCatchUp(t.server.Addr, behind))
+	a := t.await("wait, or find out why the replica is slow", fmt.Sprintf("%s to catch up: %s", t.server.Addr, behind))
 	mayThrottle := t.op.Kind == model.RollingRestart && !t.op.IsCancelling && decision.MayThrottle(t.Cluster, t.op.Throttle)
 	if a.Change != nil || !mayThrottle || !t.isLimitedByItsApplier() {
 		return a
@@ -542,7 +548,7 @@ func (t *decider) awaitCatchUp(behind *reason.Reason) Action {
 		return t.fail(no)
 	}
 	if p != nil {
-		a.Preparation, a.Activity = p, say.WritesContinue(p.DescribeWrites(), p.Message)
+		a.Preparation, a.Activity = p, fmt.Sprintf("writes %s while %s", p.DescribeWrites(), p.Message)
 	}
 	return a
 }
@@ -561,9 +567,10 @@ func (t *decider) isLimitedByItsApplier() bool {
 // await waits for something that takes time, until the timeout of the phase.
 func (t *decider) await(remedy, what string) Action {
 	if t.now.Sub(t.task.Since) > t.op.Timeout.D() {
-		return t.fail(refuse.Timeout(t.task.Server, t.op.Timeout, what, remedy))
+		return t.fail(model.RefuseServer(t.task.Server, "timeout", "Remora waited %s for %s", t.op.Timeout, what).
+			Advising("%s", remedy))
 	}
-	return Action{Activity: say.WaitingFor(what, say.CancelAgain.When(t.op.IsCancelling))}
+	return Action{Activity: fmt.Sprintf("waiting for %s%s", what, phrase.When(t.op.IsCancelling, "; cancel again to stop waiting"))}
 }
 
 // blocked waits a moment for the end of a problem, such as missing readings after an election.
@@ -577,7 +584,7 @@ func (t *decider) blockedUntil(end func(*model.Refusal) Action, no *model.Refusa
 	case lasts < proofTime: // readings of different ages can look like a problem
 		return Action{Activity: "waiting for new readings of the servers", IsBlocked: true}
 	}
-	return Action{Activity: no.Message + say.IfThatLasts.When(no.Remedy != "", no.Remedy), IsBlocked: true}
+	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
 }
 
 // giveUp is fail for a cause that would also stop a resumed operation. Its remedy is another one.

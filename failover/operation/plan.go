@@ -25,8 +25,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -68,7 +66,8 @@ func Plan(c *assess.Cluster, order model.Order, now time.Time) (model.Operation,
 }
 
 func refuseConflict(other *model.Operation) *model.Refusal {
-	return refuse.OtherOperation(other.Server, other, other.State, other.ID, phrase.Colon(other.Progress.String()))
+	return model.RefuseServer(other.Server, "busy", "%s is %s (operation %s)%s", other, other.State, other.ID,
+		phrase.Colon(other.Progress.String())).Advising("wait for its end, or run `remora operation cancel %s`", other.ID)
 }
 
 // planTasks sets the tasks and the warnings of an operation that has not started.
@@ -81,7 +80,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.PrimaryAddr == "":
-		return refuse.NoPrimaryYet()
+		return model.Refuse("route", "the primary is not known yet").Advising("check `remora status`")
 	case op.IsRejoin():
 		steps, no := planRejoin(c, op)
 		if step, ok := xslices.Find(steps, isClone); ok {
@@ -91,7 +90,8 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case op.Kind == model.SiteRebuild:
 		return planRebuild(c, op)
 	case s == nil:
-		return refuse.UnknownServer(op.Server, op.Tasks[0].Server, op.Cluster)
+		return model.RefuseServer(op.Server, "target", "%s is not a server of cluster %s", op.Tasks[0].Server, op.Cluster).
+			Advising("choose a server that `remora topology` lists")
 	case op.Kind == model.RollingRestart:
 		return planRestarts(c, op)
 	case op.Kind == model.ScheduledSwitchover:
@@ -101,7 +101,7 @@ func planTasks(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		if no := refuseDrain(c, s); no != nil || s != c.Primary {
 			return no
 		}
-		op.Warnings = append(op.Warnings, say.SwitchesOverFirst(s.Addr))
+		op.Warnings = append(op.Warnings, fmt.Sprintf("%s is the primary, so Remora switches over first.", s.Addr))
 		return refuseSwitchover(c, op)
 	}
 	return nil
@@ -134,7 +134,8 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 			}
 		}
 		if no := refusePreflightProblems(c, s); no != nil && isDue(s) {
-			op.Warnings = append(op.Warnings, say.WillStopAfter(s.Addr, phrase.Sentence(no.Message)))
+			op.Warnings = append(op.Warnings, fmt.Sprintf("The operation will stop after %s, unless the command corrects this: %s",
+				s.Addr, phrase.Sentence(no.Message)))
 		}
 		op.Tasks = append(op.Tasks, t)
 	}
@@ -149,7 +150,7 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 			return isClone(s) && s.Target == op.Server
 		})
 		if len(steps) == 0 {
-			return nil, refuse.CopyNoLongerWanted(op.Server)
+			return nil, model.RefuseServer(op.Server, "request", "the policy no longer asks for a copy").Advising("check `remora status`")
 		}
 		return steps, nil
 	}
@@ -160,7 +161,8 @@ func planRejoin(c *assess.Cluster, op *model.Operation) ([]model.Step, *model.Re
 		steps = xslices.Filter(steps, isClone)
 	}
 	if isNew && no != nil && no.Rule == model.RuleCloneCommand {
-		no.Remedy = say.DefineCloneCommand
+		no.Remedy = "define the command, and run `remora config reload` and `remora config apply`; " +
+			"see docs/operate/servers.md#copy-a-server"
 	}
 	return steps, no
 }
@@ -175,14 +177,16 @@ func RefuseAfterSaving(c *assess.Cluster, op *model.Operation, saved model.Step)
 	if (op.Clone && op.AllowDataLoss) || (len(steps) > 0 && steps[0].Until.Equal(saved.Until)) {
 		return nil
 	}
-	return refuse.ChangedWhileSaving(op.Server)
+	return model.RefuseServer(op.Server, "last_copy", "the errant transactions of %s changed while Remora saved them", op.Server).
+		Advising("find out what writes to it")
 }
 
 // RefuseClone is the last check before the clone of a rejoin. It refuses unless the assessment has
 // the comparison of the tables.
 func RefuseClone(c *assess.Cluster, op *model.Operation, clone model.Step) *model.Refusal {
 	if s := c.Server(clone.Target); !s.Fresh() {
-		return refuse.ServerUnavailable(clone.Target, c.Reach(clone.Target).Describe())
+		return model.RefuseServer(clone.Target, "stale", "%s is unavailable (%s)", clone.Target, c.Reach(clone.Target).Describe()).
+			Advising("start the server")
 	}
 	_, no := guard.Check(c, clone, guard.Consent{IsPromotionOrCommand: !op.IsAutomatic, AcceptsLoss: op.AllowDataLoss})
 	return no
@@ -211,15 +215,18 @@ func refuseUnhealthy(c *assess.Cluster, op *model.Operation, next *assess.Server
 		case d != nil:
 			return refuseDrained(c, s)
 		case !s.Fresh():
-			return refuse.UnhealthyUnread(s.Addr, s.Reach.Describe())
+			return model.RefuseServer(s.Addr, "stale", "%s is unavailable (%s)", s.Addr, s.Reach.Describe()).
+				Advising("repair the cluster first; see `remora status`")
 		case c.OperationOn(s.Addr) != nil:
 			return refuseConflict(c.OperationOn(s.Addr))
 		case s.IsTainted():
-			return refuse.UnhealthyIncomplete(s.Addr, s.Integrity.Message)
+			return model.RefuseServer(s.Addr, "incomplete", "%s", s.Integrity.Message).
+				Advising("repair the cluster first; see `remora status`")
 		case s.IsGroupMember():
 			return s.RefuseGroupMember()
 		case s != c.Primary && s != next && (!s.Replicates() || !c.ReplicatesFrom(s.Addr, c.PrimaryAddr)):
-			return refuse.UnhealthyStopped(s.Addr, c.PrimaryAddr)
+			return model.RefuseServer(s.Addr, "stopped", "%s does not replicate from primary %s", s.Addr, c.PrimaryAddr).
+				Advising("repair the cluster first; see `remora status`")
 		}
 	}
 	return nil
@@ -231,21 +238,26 @@ func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 }
 
 func refuseDrained(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	return refuse.Drained(s.Addr, c.Snapshot.Cluster)
+	return model.RefuseServer(s.Addr, "downtime", "%s is drained or in downtime", s.Addr).
+		Advising("run `remora server undrain %s %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
 }
 
 // refuseDrain returns the reason why clients would get errors, or could not commit, without a
 // server. For the primary, one of the replicas takes its place.
 func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if !c.Primary.Fresh() {
-		return refuse.DrainWithoutPrimary(c.PrimaryAddr)
+		return model.RefuseServer(c.PrimaryAddr, "primary", "primary %s is unavailable", c.PrimaryAddr).
+			Advising("wait until the primary is reachable")
 	}
 	if have, want := spareAcknowledgers(c, s), c.NeededAcknowledgers(); have < want {
-		return refuse.DrainBlocksCommits(s.Addr, phrase.Count(want, "replica"))
+		return model.RefuseServer(s.Addr, "acknowledgements",
+			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), s.Addr).
+			Advising("first add, start or undrain another semi-sync replica")
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
 	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, s) < 1 {
-		return refuse.DrainEndsReads(s.Addr)
+		return model.RefuseServer(s.Addr, "readers", "without %s, no server would answer reads", s.Addr).
+			Advising("first add another replica, or set readers.writer to `fallback` in the policy")
 	}
 	return nil
 }
@@ -283,11 +295,13 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 			needed = append(needed, s.Addr)
 		}
 		if below := c.ReplicasOf(s.Addr); s != c.Primary && len(below) > 0 {
-			list = append(list, say.ReplicasGetNothing(s.Addr, topology.JoinAddrs(assess.Addrs(below))))
+			list = append(list, fmt.Sprintf("While %s is stopped, its replicas get no transactions: %s.",
+				s.Addr, topology.JoinAddrs(assess.Addrs(below))))
 		}
 	}
 	if len(needed) > 0 {
-		list = append(list, say.NoFailoverDuringWork(phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
+		list = append(list, fmt.Sprintf("No automatic failover is possible while %s%s is stopped, because too few replicas remain.",
+			phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
 	}
 	return list
 }
@@ -307,10 +321,11 @@ func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]
 	case d.Intent == nil || c.Intent != nil:
-		return refuse.SwitchoverPlanned(d.Message)
+		return model.Refuse("open_intent", "%s", d.Message).Advising("check `remora status`")
 	}
 	if to := c.Server(d.Intent.To); to.IsOlderThan(c.Primary) {
-		return refuse.OlderTarget(to.Addr, to.Version, c.Primary.Version, c.PrimaryAddr)
+		return model.RefuseServer(to.Addr, "older", "%s runs version %s, which is older than %s on primary %s", to.Addr, to.Version,
+			c.Primary.Version, c.PrimaryAddr).Advising("upgrade that server first, or choose another one with --to")
 	}
 	return nil
 }

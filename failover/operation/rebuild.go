@@ -2,11 +2,10 @@ package operation
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -43,7 +42,9 @@ func planRebuild(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		case s == top:
 			continue
 		case !s.Fresh() || s.MultiSource() || s.IsDelayed():
-			op.Warnings = append(op.Warnings, say.SkippedByRebuild(s.Addr, op.Cluster, phrase.When(!s.Fresh(), " --allow-data-loss")))
+			op.Warnings = append(op.Warnings, fmt.Sprintf("%s is unavailable, is delayed or has several sources. It keeps its data, "+
+				"and gets no reads until you run `remora server rejoin %s %s --clone%s`.", s.Addr, op.Cluster, s.Addr.ShellWord(),
+				phrase.When(!s.Fresh(), " --allow-data-loss")))
 		default:
 			op.Tasks = append(op.Tasks, model.Task{Server: s.Addr, Phase: model.PhaseWaiting, Donor: top.Addr})
 		}
@@ -59,9 +60,11 @@ func refuseDonor(c *assess.Cluster, donor topology.Addr) *model.Refusal {
 	case donor == source.Addr:
 		return nil
 	case !slices.ContainsFunc(c.ReadableUpstream(), isDonor):
-		return refuse.DonorOutsideUpstream(donor)
+		return model.RefuseServer(donor, "donor", "%s is no readable server of the upstream", donor).
+			Advising("choose a server of upstream.addresses")
 	case other == nil || !slices.Contains(other.Donors, donor):
-		return refuse.DonorUnverified(donor)
+		return model.RefuseServer(donor, "donor", "no fleet of the upstream reports that %s has all rows", donor).
+			Advising("choose another server, or omit --from")
 	}
 	return nil
 }
@@ -73,18 +76,20 @@ func mayBecomeTop(c *assess.Cluster, s *assess.Server) bool {
 }
 
 func rebuildWarnings(c *assess.Cluster, top *assess.Server) []string {
-	list := []string{say.RebuildDeletesData(top.Addr)}
+	list := []string{fmt.Sprintf("This deletes all data of these servers. %s becomes the top server.", top.Addr)}
 	if top == c.Primary {
-		list = append(list, say.NoOtherTopServer)
+		list = append(list, "No replica can take that role, so reads can fail during the first copy, "+
+			"and a takeover is impossible meanwhile.")
 	}
 	if needed := c.NeededAcknowledgers(); needed > 0 && len(c.Acknowledgers(c.PrimaryAddr)) <= needed {
-		list = append(list, say.RebuildMayBlockApplier(c.PrimaryAddr))
+		list = append(list, fmt.Sprintf("During the first copy, %s may stop applying, because too few replicas "+
+			"acknowledge its commits.", c.PrimaryAddr))
 	}
 	if saved := c.SavingsOf(c.PrimaryAddr, c.OnlyAtThisSite()); saved.HasFiles() {
-		list = append(list, say.ExtraOfSiteAre(saved))
+		list = append(list, fmt.Sprintf("The transactions that the upstream lacks are %s.", saved))
 	}
 	if why := repair.WhySiteHasLastCopy(c); why != nil {
-		list = append(list, say.GivesUpData(why))
+		list = append(list, fmt.Sprintf("--allow-data-loss gives up data, because %s.", why))
 	}
 	return list
 }
@@ -98,7 +103,8 @@ func (t *decider) rebuilding() Action {
 	t.task, t.server = &t.op.Tasks[n], t.Server(t.op.Tasks[n].Server)
 	switch isTop := n == 0; {
 	case t.server == nil && isTop:
-		return t.giveUp(refuse.RebuildOfUnknown(t.task.Server))
+		return t.giveUp(model.RefuseServer(t.task.Server, "target", "%s is not a server of the cluster", t.task.Server).
+			Advising("start a new rebuild, or add it again"))
 	case t.server == nil: // an operator has removed it
 		return t.enter(model.PhaseDone)
 	case t.task.Phase == model.PhaseWaiting && isTop:
@@ -130,9 +136,11 @@ func (t *decider) copyTop() Action {
 	case t.server.Record.Cloning == nil: // it has got a copy meanwhile
 		return t.enter(model.PhaseAttaching)
 	case !t.Primary.Fresh():
-		return t.blocked(refuse.TopServerUnavailable(t.PrimaryAddr))
+		return t.blocked(model.RefuseServer(t.PrimaryAddr, "primary", "%s is unavailable", t.PrimaryAddr).Advising("start it"))
 	case t.hasUncheckedData() && !t.op.AllowDataLoss:
-		return t.blockedUntil(t.giveUp, refuse.UncheckedData(t.server.Addr))
+		return t.blockedUntil(t.giveUp, model.RefuseServer(t.server.Addr, "last_copy",
+			"%s has data that the rebuild has not checked", t.server.Addr).
+			Advising("back it up, cancel this rebuild, and rejoin the remaining servers with --clone"))
 	}
 	t.task.Donor = t.PrimaryAddr
 	return t.copy()
@@ -149,7 +157,8 @@ func (t *decider) hasUncheckedData() bool {
 func (t *decider) copy() Action {
 	s := t.server
 	if !s.Fresh() {
-		return t.blocked(refuse.ServerUnavailable(s.Addr, s.Reach.Describe()))
+		return t.blocked(model.RefuseServer(s.Addr, "stale", "%s is unavailable (%s)", s.Addr, s.Reach.Describe()).
+			Advising("start the server"))
 	}
 	var steps []model.Step
 	for _, r := range xslices.Filter(t.ReplicasOf(s.Addr), (*assess.Server).Fresh) {
@@ -168,7 +177,7 @@ func (t *decider) copy() Action {
 // data, in the whole site.
 func (t *decider) run(steps []model.Step) Action {
 	for n := range steps {
-		steps[n].Reason = say.SiteIsRebuilt
+		steps[n].Reason = "the site is being rebuilt"
 	}
 	steps, no := guard.CheckAll(t.Cluster, steps, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: true})
 	if no != nil {
@@ -182,7 +191,7 @@ func (t *decider) afterCopy(isTop bool) Action {
 	s := t.server
 	switch {
 	case !s.Fresh() || s.ReadAt.Before(t.LocalTime(t.task.Since)):
-		return t.await(say.StartServer, say.ToStart(s.Addr))
+		return t.await("start the server", fmt.Sprintf("%s to start", s.Addr))
 	case !s.IsReadOnly() || s.UpstreamChannel() != nil:
 		return t.run([]model.Step{{Kind: model.SetReadOnly, Target: s.Addr}})
 	case !isTop:
@@ -206,7 +215,9 @@ func (t *decider) becomeTop() Action {
 	s := t.server
 	source, _ := t.UpstreamSource()
 	if s.Executed.Empty() || !s.Executed.Set().SubtractLinear(source.Executed).Empty() {
-		return t.blockedUntil(t.giveUp, refuse.CopyLacksHistory(s.Addr, source.Addr))
+		return t.blockedUntil(t.giveUp, model.RefuseServer(s.Addr, "divergent", "after the copy, %s does not have the history of %s",
+			s.Addr, source.Addr).
+			Advising("start a new rebuild. Unless the upstream has failed over meanwhile, first check the clone command and the donor"))
 	}
 	top := &model.NewTopServer{Server: s.Addr, Dropped: t.RemovedFrom(s)}
 	for _, o := range t.Servers {
@@ -228,14 +239,16 @@ func (t *decider) followingUpstream() Action {
 	x := t.Primary.UpstreamChannel()
 	switch {
 	case !t.IsStandby():
-		return t.giveUp(refuse.TakeoverDuringRebuild(t.task.Server))
+		return t.giveUp(model.Refuse("site", "this site has taken over before %s had caught up", t.task.Server).
+			Advising("rejoin the other servers with --clone, when you no longer need their data"))
 	case source == nil || x == nil || !x.Runs():
-		return t.blocked(refuse.NotFollowingUpstreamYet(t.PrimaryAddr))
+		return t.blocked(model.RefuseServer(t.PrimaryAddr, "stopped", "%s does not follow the upstream yet", t.PrimaryAddr).
+			Advising("see `remora status`"))
 	case t.task.Goal.Empty():
 		t.task.Goal = source.Executed
 		return t.commit()
 	case !t.Primary.Executed.Has(t.task.Goal):
-		return t.await(say.FindWhySlow, say.ToCatchUpWithUpstream(t.PrimaryAddr))
+		return t.await("find out why it is slow", fmt.Sprintf("%s to catch up with the upstream", t.PrimaryAddr))
 	}
 	return t.enter(model.PhaseDone)
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -38,15 +36,20 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 	}
 	switch {
 	case len(c.Servers) == 0:
-		return topology.Route{}, refuse.NoServers(c.Snapshot.Cluster)
+		return topology.Route{}, model.Refuse("route", "cluster %s has no servers", c.Snapshot.Cluster).
+			Advising("add the address of a server to the cluster's `seeds`")
 	case len(writable) == 0 && !c.Site.State.MayWrite():
-		return topology.Route{}, refuse.OnlyReplicas(c.ForeignSourcesNote())
+		return topology.Route{}, model.Refuse("route", "all reachable servers are replicas%s", c.ForeignSourcesNote()).
+			Advising("start the top server, and add it to the cluster's seeds")
 	case len(writable) == 0:
 		return topology.Route{}, refuseReadOnly(c)
 	case len(writable) > 1 && !c.Site.State.MayWrite():
-		return topology.Route{}, refuse.SeveralTopServers(topology.JoinAddrs(writable))
+		return topology.Route{}, model.Refuse("route", "more than one server could be the top server: %s",
+			topology.JoinAddrs(writable)).Advising("let all other servers of this site replicate from one of them")
 	case len(writable) > 1:
-		return topology.Route{}, refuse.SeveralWriters(topology.JoinAddrs(writable))
+		return topology.Route{}, model.Refuse("route", "more than one server is writable: %s", topology.JoinAddrs(writable)).
+			Advising("run `SET GLOBAL read_only=1` on all servers except the primary. If a server belongs to another cluster, " +
+				"exclude it: add a rule with `ignore: true` to policy.servers")
 	}
 	return adoptWritable(c, writable[0], down)
 }
@@ -54,7 +57,11 @@ func Adopt(c *assess.Cluster) (topology.Route, *model.Refusal) {
 // adoptWritable adopts the only writable server, if the replicas confirm that it is the primary.
 func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Addr) (topology.Route, *model.Refusal) {
 	if c.Server(primary).IsReplica() && !c.ReplicatesFromOutside(primary) {
-		return topology.Route{}, refuse.WritableReplica(primary, c.SourceOf(primary))
+		return topology.Route{}, model.RefuseServer(primary, "route", "%s is writable, but it replicates from %s",
+			primary, c.SourceOf(primary)).
+			Advising("if the writable server is the primary, remove its replication configuration. If its source is the primary, " +
+				"make the source the only writable server. If the source is missing from this cluster, add it to the cluster's seeds. " +
+				"If the source belongs to another cluster, exclude it: add a rule with `ignore: true` to policy.servers")
 	}
 	testimony := 0
 	for _, s := range c.Servers {
@@ -63,7 +70,8 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		}
 		if !c.ReplicatesFrom(s.Addr, primary) {
 			kind, remedy := adviseAttaching(c.Server(primary), s)
-			route, no := topology.Route{}, refuse.NotBelowWriter(s.Addr, primary, remedy)
+			route, no := topology.Route{}, model.RefuseServer(s.Addr, "route", "%s is writable, but %s does not replicate from it",
+				primary, s.Addr).Advising("%s", remedy)
 			no.Action = new(kind.On(s.Addr).Saying("%s", remedy))
 			no.Action.Source = primary
 			return route, no
@@ -71,7 +79,9 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 		testimony++
 	}
 	if len(down) > 0 && testimony == 0 {
-		return topology.Route{}, refuse.WriterUnconfirmed(primary, topology.JoinAddrs(down))
+		return topology.Route{}, model.RefuseServer(primary, "route",
+			"%s is writable, but Remora cannot confirm that it is the primary without reaching %s", primary, topology.JoinAddrs(down)).
+			Advising("start each unreachable server, or remove it from the cluster")
 	}
 	return RouteTo(c, primary), nil
 }
@@ -81,35 +91,50 @@ func adoptWritable(c *assess.Cluster, primary topology.Addr, down []topology.Add
 func adviseAttaching(primary, s *assess.Server) (advice.Kind, string) {
 	unapplied := primary.Executed.With(s.Executed).Missing(s.Received).Set()
 	if extra := s.Below(primary).Extra().Union(unapplied); !extra.Empty() {
-		return advice.ExcludeServer, say.ExcludeOrRepairErrant(primary.Addr, s.Addr,
-			phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), rivalsPage)
+		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: "+
+			"add a rule with `ignore: true` to policy.servers, and then run `remora config apply`. Do not make it a replica, "+
+			"because it has %s that the primary lacks: %s. See %s", primary.Addr, s.Addr, phrase.Count(extra.Count(), "transaction"),
+			assess.ClipSet(extra), rivalsPage)
 	}
 	if why := s.Below(primary).DescribeUnavailable(); why != nil {
-		return advice.ExcludeServer, say.ExcludeForNow(primary.Addr, s.Addr, why)
+		return advice.ExcludeServer, fmt.Sprintf("if %s is the primary, exclude %s for now: "+
+			"add a rule with `ignore: true` to policy.servers, and then run `remora config apply`. Do not make it a replica: %s",
+			primary.Addr, s.Addr, why)
 	}
 	opening, otherwise := "if", ""
 	switch src := s.Channel(); {
 	case src == nil:
-		otherwise = say.IfSettingsDamaged
+		otherwise = ". If that fails because a crash has damaged its old replication settings, copy its relay log files, " +
+			"and run `STOP REPLICA; RESET REPLICA ALL` on it"
 	case src.Received.Empty(): // after a restart, MariaDB does not show what the relay log contains
-		opening = say.CopyRelayLogFirst(s.Addr)
+		opening = fmt.Sprintf("first copy the relay log files of %s, because they may hold the last copy of some transactions. If",
+			s.Addr)
 	}
-	return advice.AttachByHand, say.AttachOrExclude(opening, primary.Addr, s.Addr, otherwise)
+	return advice.AttachByHand, fmt.Sprintf("%s %s is the primary, make %s a replica of it%s. To exclude that server instead, "+
+		"add a rule with `ignore: true` to policy.servers, and then run `remora config apply`", opening, primary.Addr, s.Addr,
+		otherwise)
 }
 
 const rivalsPage = "docs/on-call/emergency.md#several-servers-may-be-the-primary"
 
 // refuseReadOnly explains what to do if no server is writable.
 func refuseReadOnly(c *assess.Cluster) *model.Refusal {
-	r := refuse.NoWriter(readOnlyPrimary(c), c.Snapshot.Cluster, c.ForeignSourcesNote())
+	r := model.RefuseServer(readOnlyPrimary(c), "route", "no server in cluster %s is writable%s",
+		c.Snapshot.Cluster, c.ForeignSourcesNote()).
+		Advising("run `SET GLOBAL read_only=0` on the primary. If Remora has not discovered the primary, add it to the cluster's " +
+			"seeds with `remora config apply`")
 	action := advice.Read.Now().Seeing(rivalsPage)
 	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
-		r.Remedy = say.StartPossiblePrimary(down.Addr)
-		r.Action = new(advice.StartServer.On(down.Addr).Saying("%s", say.MayBePrimary))
+		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica manually "+
+			"as described in docs/on-call/emergency.md. If it is not a server of this cluster, add a rule with `ignore: true` to "+
+			"policy.servers", down.Addr)
+		const mayBePrimary = "it may be the primary. If you cannot, promote a replica manually as described in " +
+			"docs/on-call/emergency.md. If it is not a server of this cluster, add a rule with `ignore: true` to policy.servers"
+		r.Action = new(advice.StartServer.On(down.Addr).Saying(mayBePrimary))
 		if down.Reach == topology.Stuck || down.AcceptsLogins() { // it runs
 			r.Remedy = fmt.Sprintf("find out why Remora cannot read %s", down.Addr)
 			r.Action = new(advice.Read.On(down.Addr).Seeing("docs/on-call/symptoms.md#a-server-does-not-answer").
-				Saying("%s", say.MayBePrimary))
+				Saying(mayBePrimary))
 		}
 		return r
 	}
@@ -142,16 +167,17 @@ func rivalPrimaries(c *assess.Cluster) []*assess.Server {
 // adviseChoice lists the evidence for each server that may be the primary. It names no winner:
 // after an interrupted failover, the replicas can still follow the old primary.
 func adviseChoice(c *assess.Cluster, rivals []*assess.Server) string {
-	text := say.ChooseLastPrimary(topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
+	text := fmt.Sprintf("find out which of %s was the primary last, and make only that one writable. See %s",
+		topology.JoinAddrs(assess.Addrs(rivals)), rivalsPage)
 	for _, s := range rivals {
 		text += fmt.Sprintf(". %s has %s", s.Addr, phrase.Count(len(c.ReplicasOf(s.Addr)), "replica"))
 		for _, other := range rivals {
 			extra := other.Received.Missing(s.Received).Set()
-			text += say.AndOtherLacks.When(!extra.Empty(), phrase.Count(extra.Count(), "transaction"), other.Addr)
+			text += phrase.When(!extra.Empty(), ", and %s that %s lacks", phrase.Count(extra.Count(), "transaction"), other.Addr)
 		}
 		isAhead := func(r *assess.Server) bool { return hasLostFor(s, r) }
 		if replica, ok := xslices.Find(c.ReplicasOf(s.Addr), isAhead); ok {
-			text += say.DoNotOpenBehind(s.Addr, replica.Addr)
+			text += fmt.Sprintf(". Do not make %s writable, because it lacks transactions that its replica %s has", s.Addr, replica.Addr)
 		}
 	}
 	return text
@@ -182,12 +208,16 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 			continue
 		}
 		if hasLostFor(top, s) {
-			return say.DoNotOpenTop(top.Addr, s.Addr),
+			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. "+
+					"The most recent writes may be lost, or may exist only in the tables of %s, so keep a copy of its data. "+
+					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, s.Addr, top.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
 		errant = append(errant, s.Addr)
 	}
-	return say.OpenTopByHand(top.Addr, say.ExceptErrant.When(len(errant) > 0, topology.JoinAddrs(errant))),
+	return fmt.Sprintf("%s is not a replica, and it has every transaction that the other servers have%s. If %s is the primary, "+
+			"run `SET GLOBAL read_only=0` on it. Do not do that at a standby site; see `remora site join`",
+			top.Addr, phrase.When(len(errant) > 0, ", except for errant transactions on %s", topology.JoinAddrs(errant)), top.Addr),
 		advice.OpenByHand.On(top.Addr).Running("SET GLOBAL read_only=0")
 }
 
@@ -215,7 +245,11 @@ func readOnlyPrimary(c *assess.Cluster) topology.Addr {
 // RefuseUnreadable explains why a server that is neither readable nor down prevents a route.
 func RefuseUnreadable(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	if v, ok := xslices.Find(s.Views, func(v topology.View) bool { return v.Reach == topology.Denied }); ok {
-		return refuse.AdoptionLogIn(s.Addr, v.Error)
+		return model.RefuseServer(s.Addr, "route", "%s rejects Remora's login: %s", s.Addr, v.Error).
+			Advising("if Remora's account does not exist, create it on the primary as described in docs/reference/privileges.md. " +
+				"Otherwise, correct the password. If the cluster uses a separate account, set `account` in the cluster's configuration")
 	}
-	return refuse.AdoptionUnread(s.Addr, c.WhyUnreadable(s.Addr))
+	return model.RefuseServer(s.Addr, "route", "%s is unavailable (%s)", s.Addr, c.WhyUnreadable(s.Addr)).
+		Advising("make the server reachable from the sidecars. To exclude it instead, remove it from the seeds or add a rule with " +
+			"`ignore: true` to policy.servers, and then run `remora config apply`")
 }

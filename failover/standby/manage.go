@@ -1,10 +1,10 @@
 package standby
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,20 +16,23 @@ import (
 func PlanManage(c *assess.Cluster) model.ManagePlan {
 	plan := decision.PlanManage(c)
 	for _, a := range diagnosis.WritableServers(c) {
-		plan.Refusals = append(plan.Refusals, *refuse.ManageWritableStandby(a))
+		plan.Refusals = append(plan.Refusals, *model.RefuseServer(a, "site",
+			"%s is writable, but Remora knows this cluster as a standby", a).
+			Advising("set it read-only. If this site is active now, remove the cluster and add it again"))
 	}
 	return plan
 }
 
 // Leftovers describes what stays as it is when Remora stops managing a standby.
 func Leftovers(c *assess.Cluster) []string {
-	writes := say.KeepRefusing
+	writes := "The proxies keep refusing writes."
 	if forward := c.Snapshot.Route.Forward; len(forward) > 0 {
-		writes = say.KeepForwarding(topology.JoinAddrs(forward))
+		writes = fmt.Sprintf("The proxies keep forwarding writes to %s.", topology.JoinAddrs(forward))
 	}
 	return append([]string{
-		say.AllStayReadOnly(writes),
-		say.ChannelRemains(c.PrimaryAddr, topology.UpstreamChannel),
+		fmt.Sprintf("All servers stay read-only. %s", writes),
+		fmt.Sprintf("%s keeps its channel %s. Nothing replaces that server, or moves the channel after a failover of the upstream. "+
+			"No site switch and no takeover is possible.", c.PrimaryAddr, topology.UpstreamChannel),
 	}, decision.LeftInStores(c)...)
 }
 
@@ -40,7 +43,8 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 
 // CheckPrimary refuses to open a proxy, because only the fleets know whether that is safe.
 func CheckPrimary(c *assess.Cluster, primary topology.Addr) (refusal *reason.Reason, warnings []string) {
-	return say.StandbyIsReadOnly.Reason(primary, c.Snapshot.Cluster), nil
+	return reason.Newf("%s is read-only, because this site is a standby; see `remora site takeover %s --help`",
+		primary, c.Snapshot.Cluster), nil
 }
 
 // CheckRelease lets one host release its proxy. That opens no server of this site.

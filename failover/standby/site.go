@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -40,7 +39,7 @@ type decider struct {
 }
 
 var states = map[model.SiteState]func(*decider){
-	"":                  func(t *decider) { t.enter(model.SiteActive, say.HasUpstreamNow) },
+	"":                  func(t *decider) { t.enter(model.SiteActive, "the cluster has an upstream now") },
 	model.SiteActive:    (*decider).active,
 	model.SitePausing:   (*decider).pausing,
 	model.SiteSealing:   (*decider).sealing,
@@ -103,7 +102,7 @@ func (t *decider) yield() {
 	if t.other.IsTakeover {
 		event = "has taken over"
 	}
-	t.enter(model.SiteStandby, say.OtherSiteEvent(event, t.other.Generation))
+	t.enter(model.SiteStandby, fmt.Sprintf("the other site %s in generation %d", event, t.other.Generation))
 	t.next.WasReplaced, t.next.IsTakeover, t.next.ChannelBoot = t.other.IsTakeover, false, ""
 	if t.other.IsTakeover {
 		t.next.Takeover = model.Takeover{Generation: t.other.Generation, To: t.other.Primary}
@@ -145,7 +144,7 @@ func (t *decider) afterRestart() {
 	if t.Primary.IsOpen() && !t.Primary.Restarted {
 		t.next.SidecarProcesses = SidecarProcesses(t.Cluster)
 	} else {
-		t.enter(model.SiteAsking, say.AllRestarted)
+		t.enter(model.SiteAsking, "all sidecars have restarted, and the primary has not stayed writable")
 		t.next.Operation, t.next.Forward = "", nil
 	}
 }
@@ -224,9 +223,9 @@ func (t *decider) timeout() time.Duration {
 func (t *decider) whyGiveUp() *reason.Reason {
 	switch op := t.operation(); {
 	case op == nil:
-		return say.SwitchStopped.Reason()
+		return reason.New("the switch was stopped")
 	case t.Snapshot.TakenAt.Sub(t.LocalTime(op.Tasks[0].Since)) > t.timeout():
-		return say.SwitchTimedOut.Reason(phrase.Duration(t.timeout()), Activity(t.Cluster))
+		return reason.Newf("the switch was not done within %s; Remora was %s", phrase.Duration(t.timeout()), Activity(t.Cluster))
 	}
 	return nil
 }
@@ -245,11 +244,11 @@ func ProxiesBehind(c *assess.Cluster) (nodes []string) {
 func (t *decider) pausing() {
 	switch why := t.whyGiveUp(); {
 	case t.Intent != nil:
-		t.enter(model.SiteActive, say.RecoveryStoppedSwitch(t.Intent.Kind, t.Intent.ID))
+		t.enter(model.SiteActive, fmt.Sprintf("%s %s has stopped the switch", t.Intent.Kind, t.Intent.ID))
 	case why != nil:
 		t.enter(model.SiteActive, why.String())
 	case len(ProxiesBehind(t.Cluster)) == 0 && t.Primary.IsOpen():
-		t.enter(model.SiteSealing, say.ProxiesHold)
+		t.enter(model.SiteSealing, "the proxies hold writes")
 		t.next.Generation, t.next.IsTakeover, t.next.Events = t.Site.Generation+1, false, t.Primary.Events
 		t.next.Forward = nil // after a withdrawal, the other site still forwards
 	}
@@ -262,7 +261,7 @@ func (t *decider) sealing() {
 	}
 	isReadOnly := t.Intent == nil && t.Primary.IsReadOnly() && t.Attempts.LastError(model.OwnerSite) == ""
 	if isReadOnly && !t.Primary.IsTainted() && guard.RefuseWritable(t.Cluster, guard.SiteSwitch) == nil {
-		t.enter(model.SiteSealed, say.IsReadOnly(t.PrimaryAddr))
+		t.enter(model.SiteSealed, fmt.Sprintf("%s is read-only", t.PrimaryAddr))
 		t.next.Final = t.Primary.Executed.Set()
 	}
 }
@@ -271,7 +270,7 @@ func (t *decider) sealed() {
 	if why := t.whyGiveUp(); why != nil {
 		t.enter(model.SiteWithdrawn, why.String())
 	} else if t.Primary.Fresh() && !t.Site.Final.Contains(t.Primary.Executed.Set().Heads()) {
-		t.enter(model.SiteWithdrawn, say.WrittenAfterSeal(t.PrimaryAddr))
+		t.enter(model.SiteWithdrawn, fmt.Sprintf("somebody has written to %s after the seal", t.PrimaryAddr))
 	}
 }
 
@@ -289,7 +288,7 @@ func (t *decider) withdrawn() {
 	if t.Site.Operation != "" || t.Primary.UpstreamChannel() != nil {
 		t.next.State = model.SiteOpening
 	} else {
-		t.next.Message = say.OtherStillStandby
+		t.next.Message = "the other site is still a standby"
 	}
 }
 
@@ -303,9 +302,9 @@ func (t *decider) isDeclined() bool {
 func (t *decider) asking() {
 	switch follows := t.Primary.UpstreamChannel() != nil; {
 	case t.Upstream.Site == "" && t.Primary.IsOpen() && !follows: // without a fleet, only the primary knows
-		t.enter(model.SiteActive, say.LeftUpstream(t.PrimaryAddr))
+		t.enter(model.SiteActive, fmt.Sprintf("%s has left its upstream", t.PrimaryAddr))
 	case t.Upstream.Site == "" && t.Primary.IsReadOnly() && follows:
-		t.enter(model.SiteStandby, say.StillFollowsUpstream(t.PrimaryAddr))
+		t.enter(model.SiteStandby, fmt.Sprintf("%s still follows its upstream", t.PrimaryAddr))
 	case t.other == nil:
 		return
 	case t.other.State == model.SiteStandby:
@@ -342,7 +341,7 @@ func (t *decider) standby() {
 		t.leaveUpstream()
 	case other != nil && other.State == model.SiteSealed && other.Generation > t.Site.Generation &&
 		t.isReadyToOpen(other.Executed):
-		t.enter(model.SiteOpening, say.OtherSealed(t.PrimaryAddr))
+		t.enter(model.SiteOpening, fmt.Sprintf("the other site is sealed, and %s has all its transactions", t.PrimaryAddr))
 		t.next.Generation, t.next.Events, t.next.Operation = other.Generation, other.Events, ""
 	}
 }
@@ -403,7 +402,7 @@ func (t *decider) leaveUpstream() {
 	if why := t.whyGiveUp(); why != nil && t.Site.Holds {
 		t.next.Holds, t.next.Operation, t.next.Message = false, "", why.String()
 	} else if final, why := finalOfUpstream(t.Cluster); why == nil && t.isReadyToOpen(final) {
-		t.enter(model.SiteOpening, say.UpstreamClosed(t.PrimaryAddr))
+		t.enter(model.SiteOpening, fmt.Sprintf("the upstream is read-only, and %s has all its transactions", t.PrimaryAddr))
 		t.next.Generation, t.next.Holds = t.Site.Generation+1, true
 	}
 }
@@ -415,11 +414,11 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 		r, ok := xslices.Find(c.ReadableUpstream(), func(r model.UpstreamReading) bool { return r.Addr == a })
 		switch {
 		case !ok:
-			return final, say.AwaitingReading.Reason(a)
+			return final, reason.Newf("waiting for a reading of %s, which may accept writes", a)
 		case !r.ReadOnly:
-			return final, say.AwaitingReadOnly.Reason(a)
+			return final, reason.Newf("waiting until you make %s read-only", a)
 		case r.At.Sub(r.UnchangedSince) < closedFor:
-			return final, say.AwaitingQuiet.Reason(a)
+			return final, reason.Newf("waiting until %s gets no more transactions", a)
 		}
 		final = final.Union(r.Executed)
 	}
@@ -430,26 +429,26 @@ func finalOfUpstream(c *assess.Cluster) (final gtid.Set, why *reason.Reason) {
 func Activity(c *assess.Cluster) string {
 	switch _, why := finalOfUpstream(c); c.Site.State {
 	case model.SitePausing:
-		return say.AwaitingHold
+		return "waiting until all proxies hold writes"
 	case model.SiteSealing:
-		return say.SettingReadOnly(c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+		return fmt.Sprintf("setting %s read-only%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteSealed:
-		return say.AwaitingOtherOpen
+		return "waiting until the other site has all transactions and is open"
 	case model.SiteWithdrawn, model.SiteAsking:
-		return say.AwaitingWithdrawal
+		return "waiting until the other site confirms that it will not open"
 	case model.SiteOpening:
-		return say.MakingWritable(c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+		return fmt.Sprintf("making %s writable%s", c.PrimaryAddr, phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 	case model.SiteStandby:
 		if c.Upstream.Site == "" && why != nil {
-			return say.HoldingAnd.When(c.Site.Holds) + why.String()
+			return phrase.When(c.Site.Holds, "holding writes, and ") + why.String()
 		}
 		if !c.Site.Reverting.Empty() {
-			return say.Reverting(phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
+			return fmt.Sprintf("reverting the transactions%s", phrase.Colon(c.Attempts.LastError(model.OwnerSite)))
 		}
-		return say.AwaitingUpstream(c.PrimaryAddr)
+		return fmt.Sprintf("waiting until %s follows the upstream and has caught up", c.PrimaryAddr)
 	case model.SiteActive:
 	}
-	return say.AwaitingProxies
+	return "waiting for the proxies"
 }
 
 // Report returns what the other site must know, without an obstacle.

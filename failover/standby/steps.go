@@ -2,11 +2,11 @@ package standby
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -42,7 +42,7 @@ func NextStep(c *assess.Cluster) (*model.Step, *model.Refusal) {
 	case !c.Site.Reverting.Empty():
 		step = revert(c)
 	case receivesFromOldSource(c):
-		step = &model.Step{Kind: model.LeaveUpstream, Reason: say.SourceChanged}
+		step = &model.Step{Kind: model.LeaveUpstream, Reason: "its source is no longer the primary of the upstream"}
 	case c.HasDiverged():
 		step = save(c)
 	case c.AheadOfUpstream().Empty():
@@ -76,7 +76,7 @@ func mustClose(c *assess.Cluster) bool {
 }
 
 func setPrimaryReadOnly(c *assess.Cluster) *model.Step {
-	step := &model.Step{Kind: model.SetReadOnly, Reason: say.SiteIs(c.Site.State)}
+	step := &model.Step{Kind: model.SetReadOnly, Reason: fmt.Sprintf("the site is %s", c.Site.State)}
 	if c.Site.State == model.SiteSealing {
 		mayStillSend := func(p topology.Proxy) bool { return !p.IsWriterIdle }
 		step.GracePeriod = max(c.Policy.Switchover.GracePeriod, policy.Duration(time.Millisecond))
@@ -125,7 +125,7 @@ func follow(c *assess.Cluster) *model.Step {
 		if x == nil || x.Name != topology.UpstreamChannel || (c.Site.State == "" && c.Upstream.IsSet()) {
 			return nil
 		}
-		step := &model.Step{Kind: model.LeaveUpstream, Reason: say.NoUpstream}
+		step := &model.Step{Kind: model.LeaveUpstream, Reason: "the cluster follows no upstream"}
 		if x.IO == topology.ThreadYes && isApplying(c.Primary) {
 			step.Kind = model.StopUpstream
 		}
@@ -135,15 +135,15 @@ func follow(c *assess.Cluster) *model.Step {
 	if c.WhyNotFollow() != nil {
 		return nil
 	}
-	why := say.UpstreamSource(source.Addr)
+	why := fmt.Sprintf("%s is the source in the upstream", source.Addr)
 	if x != nil && x.Name == topology.UpstreamChannel && x.Addr == source.Addr && !x.IsStopped() {
 		switch {
 		case x.IOErrno == topology.AccessDenied:
-			why = say.ChannelAccountRejected
+			why = "the source rejects the account of the channel"
 		case c.KeepsConnecting(c.Primary, x) && c.Primary.HasApplied(x.Received):
-			why = say.ChannelStillConnecting
+			why = "the channel is still connecting, although the leader can reach the source"
 		case c.Primary.IsSemiSyncReplica():
-			why = say.MustNotAcknowledgeUpstream
+			why = "it must not acknowledge the commits of the upstream"
 		default:
 			return nil
 		}
@@ -168,7 +168,7 @@ func save(c *assess.Cluster) *model.Step {
 	if set.Empty() || !c.Policy.Repair.SaveErrant {
 		return nil
 	}
-	return &model.Step{Kind: model.SaveErrant, Until: set, Reason: say.UpstreamLacks(assess.ClipSet(set))}
+	return &model.Step{Kind: model.SaveErrant, Until: set, Reason: fmt.Sprintf("the upstream lacks %s", assess.ClipSet(set))}
 }
 
 // extraOn returns the part of the transactions to revert that a server has.
@@ -211,7 +211,7 @@ func revert(c *assess.Cluster) *model.Step {
 	// those transactions later, because the revert deletes its binary logs.
 	if x := c.Primary.UpstreamChannel(); x != nil && x.SQL == topology.ThreadYes {
 		if x.IO != topology.ThreadNo {
-			return &model.Step{Kind: model.StopUpstream, Reason: say.RevertBegins}
+			return &model.Step{Kind: model.StopUpstream, Reason: "a revert begins"}
 		}
 		if isApplying(c.Primary) || isCatchingUp(c, list) {
 			return nil
@@ -219,7 +219,7 @@ func revert(c *assess.Cluster) *model.Step {
 	}
 	s := list[0]
 	step := &model.Step{Kind: model.Discard, Target: s.Addr, Until: extraOn(c, s),
-		Reason: say.UpstreamLacks(assess.ClipSet(c.Site.Reverting))}
+		Reason: fmt.Sprintf("the upstream lacks %s", assess.ClipSet(c.Site.Reverting))}
 	switch {
 	case s.IsReplica():
 		step.Kind, step.Until = model.Detach, gtid.Set{}

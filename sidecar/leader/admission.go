@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
@@ -32,7 +31,8 @@ func (o *operations) planAdmission(ctx context.Context, c *assess.Cluster, order
 	a := order.Server
 	target := o.adapters.Provisioner.Inventory(ctx, a, nil)
 	if target.State == nil {
-		return model.Operation{Order: order}, []model.Refusal{*refuse.StrangerUnread(a, target.Error)}
+		return model.Operation{Order: order}, []model.Refusal{*model.RefuseServer(a, "stale", "Remora cannot query %s: %s",
+			a, target.Error).Advising("make sure that it is a database server, and that the sidecars can log in")}
 	}
 	read := topology.Server{Addr: a, State: target.State, Reach: topology.Up, ReadAt: time.Now()}
 	op, no := operation.PlanAdmission(c.WithNewServer(read, false), order, o.now())

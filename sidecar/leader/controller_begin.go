@@ -7,7 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -79,20 +78,24 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		if hookrun.IsRepeated(c.Input, dec.Intent) {
 			record = c.Stopped.Intent.ID
 		}
-		r := *refuse.HookFailed(dec.Intent.From, hookrun.HookFailed(results[n-1]), record)
+		r := *model.RefuseServer(dec.Intent.From, "hook", "%s", hookrun.HookFailed(results[n-1])).
+			Advising("fix the hook, or set `may_fail: true` for it. To see the hook's output, run `remora recovery show %s`", record).
+			Waivable()
 		if dec.Intent.Kind == model.KindFailover {
 			r.Remedy += fmt.Sprintf(". The next `remora failover %s` overrides the hook", ctl.cluster)
 		}
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	if ctl.hooks.PauseOf(c.Input) != nil || len(results) < len(c.Policy.Hooks.At(point)) {
-		r := *refuse.PausedDuringHooks(dec.Intent.From)
+		r := *model.RefuseServer(dec.Intent.From, "paused", "the cluster was paused while the hooks were running").
+			Advising("when the maintenance is finished, run the resume command that `remora status` shows")
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
 	v := decision.Examine(now)
 	if v.Decision.Intent == nil {
-		r := *refuse.ChangedDuringHooks(dec.Intent.From, v.Decision.Message)
+		r := *model.RefuseServer(dec.Intent.From, "hook", "the situation changed while the hooks were running: %s",
+			v.Decision.Message).Advising("check `remora status`; repeat the request if it is still needed")
 		return v.Decision, ctl.decline(ctx, now.Input, dec.Intent, results, r)
 	}
 	if unread != "" {

@@ -9,7 +9,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -165,7 +164,8 @@ func (ctl *Controller) readAll(ctx context.Context, r *model.Request) (c *assess
 
 // notRead is the refusal to decide before a server was read.
 func notRead(a topology.Addr) model.Refusal {
-	return *refuse.NotRead(a)
+	return *model.RefuseServer(a, "stale", "the status of %s is unknown: the sidecar that monitors it is down or cannot reach "+
+		"it, and some of the other sidecars have not responded", a).Advising("try again in a few seconds")
 }
 
 // pendingReplicationStarts returns the servers that may still start to replicate from the primary,

@@ -9,7 +9,6 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -143,7 +142,8 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []model.Manage
 		}
 		list, err := ctl.Ports.NodeClient(p.Node).PlanRelease(ctx, ctl.cluster)
 		if err != nil {
-			refusals = append(refusals, *refuse.ProxyUnqueried(p.Node, topology.ErrorText(err)))
+			refusals = append(refusals, *model.Refuse("proxies", "the proxy on %s could not be queried: %s",
+				p.Node, topology.ErrorText(err)).Advising("see `remora status`, and try again"))
 		}
 		for _, what := range list {
 			changes = append(changes, model.ManageChange{Node: p.Node, Description: what})

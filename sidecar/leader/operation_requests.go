@@ -14,7 +14,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -261,11 +260,14 @@ func (o *operations) refuseNewData(ctx context.Context, op *model.Operation) *mo
 func (o *operations) checkCopies(ctx context.Context, op *model.Operation) []model.Refusal {
 	for _, t := range op.Tasks {
 		if !o.Config.Current().Lists(t.Donor) {
-			return []model.Refusal{*refuse.DonorNotAllowed(t.Donor, o.Config.Node)}
+			return []model.Refusal{*model.RefuseServer(t.Donor, "target",
+				"the configuration file on %s does not allow %s to receive Remora's password", o.Config.Node, t.Donor).
+				Advising("add it to discovery.allow on each voter, and run `remora config reload`")}
 		}
 		step := model.Step{Kind: model.Clone, Target: t.Server, Source: t.Donor}
 		if _, err := o.readyClone(ctx, []model.Step{step}, false); err != nil {
-			return []model.Refusal{*refuse.CopyImpossible(t.Server, err.Error())}
+			return []model.Refusal{*model.RefuseServer(t.Server, "clone", "%s", err.Error()).
+				Advising("see docs/operate/servers.md#copy-a-server")}
 		}
 	}
 	return nil
@@ -276,7 +278,8 @@ func (o *operations) checkRestarts(ctx context.Context, c *assess.Cluster, op *m
 	isForced bool) (refusals []model.Refusal) {
 	for _, t := range op.Tasks {
 		if _, err := restartCommand(o.Config.Current(), op.Command, t.Server); err != nil {
-			return []model.Refusal{*refuse.RestartCommand(t.Server, err.Error())}
+			return []model.Refusal{*model.RefuseServer(t.Server, "command", "%s", err.Error()).
+				Advising("correct the name, or the file on each voter. After a change of the file, run `remora config reload`")}
 		}
 	}
 	if op.Series == "" || o.adapters.Provisioner == nil {
@@ -338,7 +341,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		}
 	}
 	if hasData(c.Server(r.Server)) && len(x.Target.Inventory.Databases) > 0 {
-		return op, nil, []model.Refusal{*refuse.AlreadyMember(r.Server, o.cluster)}
+		return op, nil, []model.Refusal{o.refuseMember(r.Server)}
 	}
 	needsCopy, refusals := x.CheckTarget()
 	if len(refusals) > 0 && !needsCopy {
@@ -359,7 +362,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 	}
 	step := model.Step{Kind: model.Clone, Target: r.Server, Source: op.Tasks[0].Donor}
 	if why := cloning.WhyCloneCommandIsForbidden(o.Config.Current(), o.Ports.Consensus.State().Spec(o.cluster), step); why != nil {
-		refusals = append(refusals, *refuse.CloneCommandForbidden(why.String()))
+		refusals = append(refusals, *model.Refuse("command", "%s", why.String()).Advising("then try again"))
 	}
 	donor := inventory(step.Source)
 	if r.Timeout == 0 {
@@ -414,23 +417,34 @@ func (o *operations) refuseAddress(c *assess.Cluster, op *model.Operation, hasLo
 	case c.Primary.IsGroupMember():
 		return []model.Refusal{*c.Primary.RefuseGroupMember()}
 	case (of != "" && of != o.cluster) || slices.Contains(c.Foreign, a) || c.Policy.Server(a).Ignore:
-		return []model.Refusal{*refuse.OtherClustersServer(a)}
+		return []model.Refusal{*model.RefuseServer(a, "target", "%s belongs to another cluster, or the policy ignores it", a).
+			Advising("remove it there first")}
 	case c.RefuseInactive() != nil:
 		list = append(list, *c.RefuseInactive())
 	case o.adapters.Provisioner == nil || !c.Primary.Fresh() || c.Intent != nil:
-		list = append(list, *refuse.AdmissionWithoutPrimary(a))
+		list = append(list, *model.RefuseServer(a, "primary", "the primary is unavailable").
+			Advising("wait until `remora status` shows a healthy primary"))
 	}
 	if isInUse && known.Addr == a && c.MayLackAccounts(known) {
 		return append(list, *c.RefuseWithoutAccounts(known))
 	}
 	if known != nil && (known == c.Primary || known.Addr != a || isInUse) {
-		return append(list, *refuse.AlreadyMember(a, o.cluster))
+		return append(list, o.refuseMember(a))
 	}
 	if !o.Config.Current().Lists(a) {
-		list = append(list, *refuse.NotAllowed(a, o.Config.Node))
+		list = append(list, *model.RefuseServer(a, "target", "the configuration file on %s does not allow %s to receive passwords",
+			o.Config.Node, a).
+			Advising("run the command on a voter, and trust the server when it asks. Or add it to discovery.allow on each voter"))
 	}
 	if o.Config.Current().MySQL.For(state.Spec(o.cluster).Account).ReplicationUser == "" {
-		list = append(list, *refuse.NoReplicationAccount(a))
+		list = append(list, *model.RefuseServer(a, "replication_account", "Remora has no account with which %s could replicate", a).
+			Advising("set mysql.replication_user and its password"))
 	}
 	return list
+}
+
+// refuseMember refuses to add a server that the cluster already has.
+func (o *operations) refuseMember(a topology.Addr) model.Refusal {
+	return *model.RefuseServer(a, "target", "%s is already a server of cluster %s", a, o.cluster).
+		Advising("to replace its data, run `remora server rejoin %s %s --clone`", o.cluster, a.ShellWord())
 }

@@ -21,27 +21,29 @@ var rules = []rule{
 		tests: "failover/explain/diagnosis test/scene"},
 	{pkg: "failover/model/reason", pure: true},
 	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
-	{pkg: "failover/model", pure: true, imports: "failover/model/advice failover/model/gtid failover/model/phrase failover/model/policy " +
+	{pkg: "failover/model", pure: true, imports: "failover/model/advice failover/model/gtid failover/model/phrase " +
+		"failover/model/policy " +
 		"failover/model/reason failover/model/topology",
 		tests: "test/scene"},
 	{pkg: "failover/explain/catalogue", pure: true, imports: "failover/model failover/model/phrase failover/model/topology"},
-	{pkg: "failover/explain/say", pure: true, imports: "failover/model/reason failover/model/topology"},
-	{pkg: "failover/explain/refuse", pure: true, imports: "failover/explain/say failover/model failover/model/topology"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/explain/condition", pure: true, imports: model + "failover/assess", tests: "test/scene"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
-		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair failover/routing test/scene"},
+		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair " +
+			"failover/routing test/scene"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/replication/plan failover/replication/repair test/scene"},
-	{pkg: "failover/replication/repair", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion " +
+	{pkg: "failover/replication/repair", pure: true, imports: model +
+		"failover/assess failover/guard failover/replication/promotion " +
 		"failover/explain/condition",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/routing test/scene"},
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
-	{pkg: "failover/standby", pure: true, imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis " +
+	{pkg: "failover/standby", pure: true, imports: model +
+		"failover/assess failover/replication/decision failover/explain/diagnosis " +
 		"failover/guard", tests: "failover/kind failover/operation failover/routing raft/ledger"},
 	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
@@ -151,7 +153,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "proxysql",
-		imports: "failover/model failover/model/reason api/diagnostics failover/model/phrase failover/model/topology internal/async doctor " +
+		imports: "failover/model failover/model/reason api/diagnostics failover/model/phrase failover/model/topology " +
+			"internal/async doctor " +
 			"mysql/login mysql/client github.com/go-sql-driver/mysql",
 		tests: "failover/model/policy test/fakeserver test/lab modernc.org/sqlite",
 	},
@@ -163,7 +166,8 @@ var rules = []rule{
 	},
 	{
 		pkg: "web",
-		tests: "api api/diagnostics failover/model failover/model/advice failover/explain/diagnosis failover/model/gtid failover/model/phrase " +
+		tests: "api api/diagnostics failover/model failover/model/advice failover/explain/diagnosis failover/model/gtid " +
+			"failover/model/phrase " +
 			"failover/model/policy failover/model/topology test/fleet test/lab github.com/chromedp/cdproto " +
 			"httpapi/access test/endpoints test/scale github.com/chromedp/chromedp",
 	},
@@ -234,7 +238,8 @@ var rules = []rule{
 	{
 		pkg: "sidecar/leader",
 		imports: model + "api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
-			"failover/replication/moves failover/operation failover/replication/plan failover/replication/promotion failover/replication/repair failover/routing " +
+			"failover/replication/moves failover/operation failover/replication/plan failover/replication/promotion " +
+			"failover/replication/repair failover/routing " +
 			"failover/kind failover/standby internal/async internal/sample " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
@@ -327,7 +332,8 @@ var rules = []rule{
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
 	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints test/lab"},
-	{pkg: "test/scene", imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
+	{pkg: "test/scene", imports: model +
+		"failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
 		"failover/routing pgregory.net/rapid"},
 	{
 		pkg: "test/schemas",
@@ -362,8 +368,7 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/model/advice failover/explain/catalogue failover/explain/say failover/explain/refuse " +
-	"failover/model/gtid failover/model/phrase " +
+const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
 	"failover/model/reason failover/model/topology failover/model/policy failover/model "
 
 // everywhere is what all packages may import besides.

@@ -5,15 +5,11 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"maps"
-	"path"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/say"
-	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 // dependsOnWording finds a decision that tests whether a sentence is empty, or spells out a rule.
@@ -44,65 +40,38 @@ func inspect(t *testing.T, visit func(file string, n ast.Node), patterns ...stri
 	}
 }
 
-// forms returns the number of arguments of each sentence and each refusal, by its qualified name.
-func forms(t *testing.T) map[string]int {
-	counts := map[string]int{}
+func TestEachRefusalNamesARuleOfTheCatalogue(t *testing.T) {
+	rulePosition, checked := map[string]int{"model.Refuse": 0, "model.RefuseServer": 1}, 0
 	inspect(t, func(file string, n ast.Node) {
-		spec, ok := n.(*ast.ValueSpec)
-		if !ok || !spec.Names[0].IsExported() {
+		call, isCall := n.(*ast.CallExpr)
+		if !isCall {
 			return
 		}
-		name, template := path.Base(path.Dir(file))+"."+spec.Names[0].Name, ""
-		ast.Inspect(spec.Values[0], func(part ast.Node) bool {
-			switch part := part.(type) {
-			case *ast.BasicLit:
-				template += strings.Trim(part.Value, `"`)
-			case *ast.CallExpr:
-				checkRule(t, name, part)
-				template += phrase.When(types.ExprString(part.Fun) == "ofServer", "{server}")
-			}
-			return true
-		})
-		counts[name] = len(say.Placeholders(template))
-	}, "failover/explain/say", "failover/explain/refuse")
-	return counts
-}
-
-// checkRule compares the form of a refusal with the catalogue.
-func checkRule(t *testing.T, name string, call *ast.CallExpr) {
-	method, isWaivable := call.Fun.(*ast.SelectorExpr)
-	if isWaivable {
-		call = method.X.(*ast.CallExpr)
-	}
-	if !strings.HasPrefix(name, "refuse.") {
-		return
-	}
-	rule := catalogue.OfRule(strings.Trim(types.ExprString(call.Args[0]), `"`))
-	if rule.Rule == "" || (isWaivable && !rule.IsWaivable) {
-		t.Errorf("%s does not match a rule of the catalogue", name)
-	}
-}
-
-func TestEachSentenceIsUsedWithItsArguments(t *testing.T) {
-	counts := forms(t)
-	unused := maps.Clone(counts)
-	inspect(t, func(file string, n ast.Node) {
-		if use, ok := n.(*ast.SelectorExpr); ok {
-			delete(unused, types.ExprString(use))
-		}
-		call, ok := n.(*ast.CallExpr)
-		if !ok {
+		isWaivable := strings.HasSuffix(types.ExprString(call.Fun), ".Waivable")
+		position, isRefusal := rulePosition[types.ExprString(firstOfChain(call).Fun)]
+		if !isRefusal {
 			return
 		}
-		for method, others := range map[string]int{"": 0, ".Reason": 0, ".If": 1, ".When": 1} {
-			name := strings.TrimSuffix(types.ExprString(call.Fun), method)
-			want, isForm := counts[name]
-			if isForm && name+method == types.ExprString(call.Fun) && len(call.Args) != want+others {
-				t.Errorf("%s passes %d arguments to %s, which has %d", file, len(call.Args)-others, name, want)
-			}
+		code, isLiteral := firstOfChain(call).Args[position].(*ast.BasicLit)
+		if !isLiteral {
+			return
+		}
+		checked++
+		if rule := catalogue.OfRule(strings.Trim(code.Value, `"`)); rule.Rule == "" || (isWaivable && !rule.IsWaivable) {
+			t.Errorf("%s: the refusal with the rule %s does not match the catalogue", file, code.Value)
 		}
 	}, "*", "*/*", "*/*/*")
-	for name := range unused {
-		t.Errorf("nothing uses %s", name)
+	if checked == 0 {
+		t.Error("no refusal was found")
 	}
+}
+
+// firstOfChain returns a() for a().b().c().
+func firstOfChain(call *ast.CallExpr) *ast.CallExpr {
+	if method, ok := call.Fun.(*ast.SelectorExpr); ok {
+		if before, ok := method.X.(*ast.CallExpr); ok {
+			return firstOfChain(before)
+		}
+	}
+	return call
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -238,7 +237,11 @@ func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
 			"switchover will close these sessions, but you must make sure that the clients do not reconnect and write",
 			phrase.List(all), c.PrimaryAddr))}
 	}
-	return []assess.Precondition{assess.FailedCheck(name, *refuse.PrivilegedSessions(c.PrimaryAddr, phrase.List(active)))}
+	return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "privileged_session",
+		"active sessions opened by %s can bypass read_only on %s, so they could write to the old primary after the switchover",
+		phrase.List(active), c.PrimaryAddr).
+		Advising("stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
+			"If the tool only reads, add its user to mysql.keep_sessions_of").Waivable())}
 }
 
 // describeUsersAtRisk names the users of the proxies that a change of the primary may have locked

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -88,7 +87,7 @@ func RefuseUnattended(c *assess.Cluster) *model.Refusal {
 	case !c.AwaitsChecks:
 		return new(c.RefuseObserved())
 	case c.IsDead(c.PrimaryAddr):
-		return refuse.ManageWithoutPrimary(c.PrimaryAddr)
+		return refuseManageWithoutPrimary(c)
 	}
 	return nil
 }

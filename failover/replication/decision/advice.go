@@ -2,11 +2,11 @@ package decision
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -23,7 +23,8 @@ func addAdvice(c *assess.Cluster, v *model.Examination) {
 		case v.Writes.Possible == model.WritesImpossible && x.Priority < diagnosis.Advice && x.Server == c.PrimaryAddr:
 			x.Actions = v.Writes.Actions
 		case c.Intent != nil && x.Server != "":
-			x.Actions = advise(c, []advice.Action{advice.Wait.Now().Saying("%s", say.RecoveryMayChangeThis(c.Intent.Kind))})
+			x.Actions = advise(c, []advice.Action{advice.Wait.Now().Saying("%s", fmt.Sprintf("the %s may still change this",
+				c.Intent.Kind))})
 		default:
 			x.Actions = advise(c, x.Actions)
 		}
@@ -93,7 +94,7 @@ func refusalOf(c *assess.Cluster, r model.Request) *model.Refusal {
 func describeApplying(c *assess.Cluster, s *assess.Server) string {
 	p := diagnosis.ProgressOf(c, s)
 	why := c.BlockageOf(s.Addr).DescribeApplier()
-	return say.ApplyingRelayLog(s.Addr, p.Done, phrase.Plural(p.Total, "transaction is", "transactions are"),
-		say.TimeLeft.When(p.Left > 0, phrase.Duration(p.Left.D())), phrase.When(why != nil, ". %s",
-			strings.TrimSuffix(why.String(), ".")))
+	return fmt.Sprintf("%s is applying its relay log: %d of %s done%s%s", s.Addr, p.Done, phrase.Plural(p.Total, "transaction is",
+		"transactions are"), phrase.When(p.Left > 0, ", about %s left", phrase.Duration(p.Left.D())),
+		phrase.When(why != nil, ". %s", strings.TrimSuffix(why.String(), ".")))
 }

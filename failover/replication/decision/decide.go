@@ -9,8 +9,6 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -27,7 +25,8 @@ import (
 func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
 	d := decideByState(c, findings)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
-		d.Loss = append(d.Loss, say.MayMissErrant(topology.JoinAddrs(in.LackingErrant), in.To))
+		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. "+
+			"Remora will not use such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
 	}
 	return CheckOverrides(c, d)
 }
@@ -63,16 +62,18 @@ func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
 	d := model.Decision{Candidates: ch.List(), Wait: ch.Wait}
 	d.Refusals = append(promotion.FailoverGuards(c), ch.Refusals...)
 	if why.Recovery != model.KindFailover && len(d.Refusals) == 0 {
-		d.Refusals = append(d.Refusals, *refuse.ReportedOnly(c.PrimaryAddr, why.Code, c.Snapshot.Cluster))
+		d.Refusals = append(d.Refusals, *model.RefuseServer(c.PrimaryAddr, "reported_only",
+			"the finding %s does not trigger an automatic failover", why.Code).
+			Advising("to replace the primary anyway, run `remora failover %s`", c.Snapshot.Cluster))
 	}
 	d.Loss = expectedLoss(c, &ch, ch.Refusals)
 	if len(d.Refusals) > 0 {
-		d.Message = say.NoFailover(c.Snapshot.Cluster, why.Message, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: %s; no failover: %s", c.Snapshot.Cluster, why.Message, d.Refusals[0])
 		return d
 	}
 	d.Intent = newIntent(c, model.KindFailover, &ch, why.Message)
 	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
-	d.Message = say.FailingOver(c.Snapshot.Cluster, why.Message, ch.Best.Addr)
+	d.Message = fmt.Sprintf("%s: %s; failing over to %s", c.Snapshot.Cluster, why.Message, ch.Best.Addr)
 	return d
 }
 
@@ -83,7 +84,8 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	ch := promotion.Choose(c, q)
 	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	if req.Kind != model.KindFailover {
-		d.Refusals = append(d.Refusals, *refuse.UnknownRequest(req.Kind))
+		d.Refusals = append(d.Refusals, *model.Refuse("request", "unknown request kind %q", req.Kind).
+			Advising("request a failover or a switchover"))
 	}
 	if no := c.Primary.RefuseGroupMember(); no != nil {
 		d.Refusals = append(d.Refusals, *no)
@@ -95,7 +97,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	d.Refusals = append(d.Refusals, ch.Refusals...)
 	d.Loss = expectedLoss(c, &ch, slices.Concat(ofPrimary, ch.Refusals, ch.Overridden))
 	if len(d.Refusals) > 0 {
-		d.Message = say.FailoverRefused(c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: failover of %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
 	ch.Overridden = slices.Concat(ofPrimary, ch.Overridden)
@@ -103,7 +105,8 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
 	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
 		describeRanking(d.Candidates))
-	d.Message = say.FailingOverOnRequest(c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req))
+	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr,
+		byWhom(req))
 	return d
 }
 
@@ -137,7 +140,9 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 	if diagnosis.NeedsFailover(c) {
 		return nil
 	}
-	return []model.Refusal{*refuse.PrimaryAlive(c.PrimaryAddr, signsOfLife(c))}
+	return []model.Refusal{*model.RefuseServer(c.PrimaryAddr, "alive", "primary %s is not considered dead, because %s",
+		c.PrimaryAddr, signsOfLife(c)).
+		Advising("if Remora can read the primary, run a switchover, which loses no data. Otherwise force the failover").Waivable()}
 }
 
 // postponements are the rules that only postpone an automatic failover. An operator's request
@@ -154,9 +159,9 @@ func describeRanking(candidates []model.Candidate) (lines []string) {
 	for n, c := range candidates[:min(shown, len(candidates))] {
 		why := strings.Join(c.Rank, "; ")
 		if !c.Eligible && len(c.Refusals) > 0 {
-			why = say.RefusedBecause(c.Refusals[0].Message)
+			why = fmt.Sprintf("refused, because %s", c.Refusals[0].Message)
 		}
-		lines = append(lines, say.CandidateWas(n+1, c.Addr, phrase.Colon(why)))
+		lines = append(lines, fmt.Sprintf("candidate %d was %s%s", n+1, c.Addr, phrase.Colon(why)))
 	}
 	return lines
 }
@@ -165,13 +170,13 @@ func describeRanking(candidates []model.Candidate) (lines []string) {
 func signsOfLife(c *assess.Cluster) string {
 	switch receivers := c.Receivers(c.PrimaryAddr); {
 	case c.Primary == nil:
-		return say.StatusUnknown
+		return "Remora does not know its status and cannot confirm a failure"
 	case c.Primary.Reach == topology.Up:
-		return say.Responding
+		return "it is responding"
 	case len(receivers) > 0:
-		return say.EventsFromIt(diagnosis.ReceiversWords(receivers))
+		return fmt.Sprintf("%s events from it", diagnosis.ReceiversWords(receivers))
 	default:
-		return say.DeathUnconfirmed(c.Primary.Reach.Describe())
+		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", c.Primary.Reach.Describe())
 	}
 }
 
@@ -244,9 +249,9 @@ func earliest(t, other time.Time) time.Time {
 // RequestReason describes who has asked for a recovery, and why.
 func RequestReason(c *assess.Cluster, isForced bool) string {
 	req := c.Request
-	words := say.AskedFor(byWhom(req), req.Kind)
+	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
 	if isForced {
-		words = say.Forced(byWhom(req), req.Kind)
+		words = fmt.Sprintf("%s forced a %s", byWhom(req), req.Kind)
 	}
 	return words + phrase.Colon(req.Reason)
 }
@@ -264,28 +269,29 @@ func RefuseRepeated(c *assess.Cluster) []model.Refusal {
 	if last == nil || !last.Intent.Is(req.ID) {
 		return nil
 	}
-	return []model.Refusal{*refuse.Repeated(req.ID, last.Outcome, last.To)}
+	return []model.Refusal{*model.Refuse("request", "request %s was already executed (result: %s); %s is the primary",
+		req.ID, last.Outcome, last.To).Advising("to run the operation again, send the request with a new ID")}
 }
 
 // decideOpen never starts anything, because only one recovery runs at a time. A forced failover
 // changes the open one.
 func decideOpen(c *assess.Cluster) model.Decision {
 	in := c.Intent
-	next := say.NoStepsRemain
+	next := "no steps remain"
 	if stages := plan.Remaining(c); len(stages) > 0 {
-		next = say.NextStage(stages[0])
+		next = fmt.Sprintf("the next step is: %s", stages[0])
 		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason
 		} else if step.Kind == model.Conclude {
-			next = say.RecordingResult
+			next = "Remora is recording the result"
 		}
 		next += plan.DescribeFailure(c, stages[0])
 		if s := diagnosis.Applying(c, stages[0]); s != nil { // an attempt that times out is no failure
 			next = describeApplying(c, s)
 		}
 	}
-	d := model.Decision{Message: say.OpenRecovery(c.Snapshot.Cluster, in.Kind, in.ID, in.From, in.To, in.DescribeState(),
-		next), Activity: next}
+	d := model.Decision{Message: fmt.Sprintf("%s: %s %s from %s to %s %s; %s", c.Snapshot.Cluster, in.Kind, in.ID, in.From, in.To,
+		in.DescribeState(), next), Activity: next}
 	if req := c.Request; req != nil && !in.Is(req.ID) {
 		if no := overrideIntent(c, &d); no != nil {
 			d.Refusals = append(d.Refusals, *no)
@@ -321,8 +327,8 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 	if running != 1 {
 		replicate = "are replicating"
 	}
-	d := model.Decision{Message: say.Idle(c.Snapshot.Cluster, c.PrimaryAddr, c.Snapshot.Route.Epoch, running,
-		phrase.Count(under, "replica"), replicate)}
+	d := model.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", c.Snapshot.Cluster, c.PrimaryAddr,
+		c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
 	w := diagnosis.ClientWrites(c)
 	switch {
 	case !w.Possible.IsNormal():
@@ -337,15 +343,16 @@ func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
 	if repairs := repair.Repairs(c); len(repairs) > 0 {
 		d.Activity = "repairing: " + model.Stage(repairs).String()
 	} else if d.Wait {
-		d.Activity = say.AwaitingConfirmation
+		d.Activity = "Remora starts no failover until it can confirm the failure"
 	} else if c.Preparation != nil {
-		d.Activity = say.LettingCatchUp(c.Preparation.Target, say.WithThrottling.When(c.Preparation.IsThrottled))
+		d.Activity = fmt.Sprintf("letting %s catch up%s", c.Preparation.Target, phrase.When(c.Preparation.IsThrottled,
+			", and slowing down writes for that"))
 	}
 	switch {
 	case d.Activity != "":
 		d.Message += "; " + d.Activity
 	case w.Possible.IsNormal():
-		d.Message += say.NothingToDo
+		d.Message += "; nothing to do"
 	}
 	return d
 }

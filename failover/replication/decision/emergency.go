@@ -1,11 +1,11 @@
 package decision
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -14,13 +14,13 @@ import (
 func decideOperatorsChoice(c *assess.Cluster, o *topology.Override) model.Decision {
 	in := &model.Intent{
 		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: model.KindFailover, From: c.PrimaryAddr,
-		To: o.Primary, Reason: say.WithoutLeader(o.String()), At: c.Snapshot.TakenAt, Chosen: true,
+		To: o.Primary, Reason: fmt.Sprintf("%s while there was no leader", o.String()), At: c.Snapshot.TakenAt, Chosen: true,
 		By: o.By, Waived: model.Waived{model.AllRules}, Guarantee: model.Guarantee{Reason: o.String()},
 		Failure: model.Failure{ChosenWithoutLeader: true},
 		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Positions: !c.UsesGTID,
 			Settings: manualSettings(c)},
 	}
-	return model.Decision{Intent: in, Message: say.CompletingFailover(in.Cluster, in.Reason)}
+	return model.Decision{Intent: in, Message: fmt.Sprintf("%s: %s; completing that failover", in.Cluster, in.Reason)}
 }
 
 // OverrideToRecord returns an override that can end now, so that its proxy gets the route again;

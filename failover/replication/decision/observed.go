@@ -7,8 +7,6 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -54,42 +52,49 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 			Description: fmt.Sprintf("keep the wait count of %d, and raise policy.wait_count to that number", n)})
 	}
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage {
-		t.Warnings = append(t.Warnings, say.WillEnableSemiSync(c.PrimaryAddr))
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Remora will enable semi-sync on all replicas, and then on %s. "+
+			"After that, each commit waits for an acknowledgement. The wait is unlimited unless you set semi_sync.timeout.",
+			c.PrimaryAddr))
 	}
 	t.Changes = append(t.Changes, firstServerChanges(c)...)
-	t.Warnings = append(t.Warnings, say.OnlyFirstChanges)
+	t.Warnings = append(t.Warnings, "For the servers, the list has only the first changes. "+
+		"Remora then continues to correct read_only and the replication settings that differ from the policy.")
 	return t
 }
 
 // planTakingProxies is the part of [PlanManage] that concerns the proxies.
 func planTakingProxies(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}, Warnings: []string{
-		say.StopOtherTool,
+		"Stop the tool that currently manages the cluster. Otherwise that tool and Remora may start conflicting failovers.",
 	}}
 	switch {
 	case !c.Observed:
-		t.Add(refuse.AlreadyManaged(c.PrimaryAddr, c.Snapshot.Cluster))
+		t.Add(model.RefuseServer(c.PrimaryAddr, "request", "Remora already manages cluster %s", c.Snapshot.Cluster).
+			Advising("no action is needed"))
 		return t
 	case c.PrimaryAddr == "":
 		return t
 	case c.IsDead(c.PrimaryAddr):
-		t.Warnings = append(t.Warnings, say.WillFailOverAtOnce(c.PrimaryAddr))
+		t.Warnings = append(t.Warnings, fmt.Sprintf("Primary %s is dead, so Remora will try to fail over at once.", c.PrimaryAddr))
 	case c.Primary.Fresh() && c.Site.State == model.SiteAsking: // only a managed site learns its role
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
-		t.Add(refuse.ManageWithoutPrimary(c.PrimaryAddr))
+		t.Add(refuseManageWithoutPrimary(c))
 	}
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			t.Add(refuse.SilentAgent(c.PrimaryAddr, p.Node))
+			t.Add(refuseSilentAgent(c, p.Node))
 		case p.Seen.IsZero() || p.Silent || p.LeaseExpired:
-			t.Add(refuse.ManageSilentSidecar(c.PrimaryAddr, p.Node))
+			t.Add(model.RefuseServer(c.PrimaryAddr, "proxies", "the sidecar on %s is not reporting", p.Node).Advising("start the sidecar"))
 		case p.Conflict != "":
-			t.Add(refuse.ManageProxyConflict(c.PrimaryAddr, p.Node, p.Conflict))
+			t.Add(model.RefuseServer(c.PrimaryAddr, "proxies", "Remora cannot manage the proxy on %s: %s", p.Node, p.Conflict).
+				Advising("see docs/reference/proxysql.md#conflicts"))
 		case p.Error != "":
-			t.Add(refuse.ManageProxyError(c.PrimaryAddr, p.Node, p.Error))
+			t.Add(model.RefuseServer(c.PrimaryAddr, "proxies", "the sidecar on %s reports a problem with its proxy: %s",
+				p.Node, p.Error).Advising("fix the cause of this error, and run `remora cluster manage` again"))
 		case p.Mode == topology.Open && p.Writer != c.PrimaryAddr && !isForeign(c, p.Writer):
-			t.Add(refuse.ManageOtherWriter(c.PrimaryAddr, p.Node, p.Writer))
+			t.Add(model.RefuseServer(c.PrimaryAddr, "proxies", "the proxy on %s sends writes to %s instead of primary %s",
+				p.Node, p.Writer, c.PrimaryAddr).Advising("wait until the other tool updates the proxy's routing"))
 		}
 		t.Add(refuseForeignServers(c, &p))
 		for _, what := range p.Drift {
@@ -115,7 +120,7 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 	}
 	if c.Policy.Heartbeat.Interval > 0 {
 		list = append(list, model.ManageChange{Node: string(c.PrimaryAddr),
-			Description: say.WritesHeartbeats})
+			Description: "write heartbeats, and create the table remora.heartbeat if they need it"})
 	}
 	return list
 }
@@ -144,24 +149,30 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 	case c.AwaitsChecks: // no proxy has had a route
 		return t
 	case c.Observed:
-		t.Add(refuse.AlreadyObserved(c.PrimaryAddr, c.Snapshot.Cluster))
+		t.Add(model.RefuseServer(c.PrimaryAddr, "request", "cluster %s is already in observe mode", c.Snapshot.Cluster).
+			Advising("no action is needed"))
 		return t
 	case c.PrimaryAddr == "":
 		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
 	case c.Intent != nil:
-		t.Add(refuse.PrimaryInRecovery(c.PrimaryAddr, c.Intent.Kind, c.Intent.ID))
+		t.Add(model.RefuseServer(c.PrimaryAddr, "open_intent", "%s %s is in progress", c.Intent.Kind, c.Intent.ID).
+			Advising("wait for the running recovery to finish"))
 	case c.IsChangingRole():
-		t.Add(refuse.ReleaseInSiteState(c.PrimaryAddr, c.Site.State))
+		t.Add(model.RefuseServer(c.PrimaryAddr, "site", "the state of this site is %s", c.Site.State).Advising("see `remora status`"))
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
-		t.Add(refuse.ReleaseWithoutPrimary(c.PrimaryAddr))
+		t.Add(model.RefuseServer(c.PrimaryAddr, "primary", "primary %s is unavailable or read-only", c.PrimaryAddr).
+			Advising("first follow the advice in `remora status` to restore writes"))
 	}
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.Fault() == "" || p.Conflict != "":
 		case p.IsSilentAgent():
-			t.Add(refuse.SilentAgent(c.PrimaryAddr, p.Node))
+			t.Add(refuseSilentAgent(c, p.Node))
 		default:
-			t.Add(refuse.ReleaseFaultyProxy(c.PrimaryAddr, p.Node, p.Fault()))
+			t.Add(model.RefuseServer(c.PrimaryAddr, "proxies", "the proxy on %s cannot be released while its status is \"%s\"",
+				p.Node, p.Fault()).
+				Advising("make sure that the sidecar and ProxySQL on %s are running and responding. "+
+					"To release the cluster while the sidecars are unavailable, see docs/on-call/emergency.md", p.Node))
 		}
 	}
 	return t
@@ -170,11 +181,13 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 // Leftovers describes what stays as it is when Remora stops managing a cluster.
 func Leftovers(c *assess.Cluster) []string {
 	list := []string{
-		say.NoFailoverAfterRelease,
-		say.AccountsRemain,
+		"After the release, this cluster will have no automatic failover. Start the tool that replaces Remora.",
+		"Remora's accounts and the `remora` database remain on the servers. Replicas stay read-only and keep the replication " +
+			"account and the heartbeat period that Remora configured.",
 	}
 	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
-		list = append(list, say.SemiSyncRemains(c.PrimaryAddr))
+		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a replica "+
+			"acknowledges them.", c.PrimaryAddr))
 	}
 	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
 		list = append(list, condition.SyncingStays)
@@ -185,7 +198,8 @@ func Leftovers(c *assess.Cluster) []string {
 // LeftInStores is the part of [Leftovers] that also applies to a standby.
 func LeftInStores(c *assess.Cluster) (list []string) {
 	if len(c.Snapshot.Publications) > 0 {
-		list = append(list, say.KeysRemain)
+		list = append(list, "Remora will stop updating this cluster's keys in KV stores such as Consul. "+
+			"It will not delete the existing keys, services or generated files.")
 	}
 	return list
 }
@@ -200,5 +214,17 @@ func WarnOfEmptyPods(c *assess.Cluster) []string {
 	if !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return c.Pods[p.Node] != "" }) {
 		return nil
 	}
-	return []string{say.PodsGetNoServers}
+	return []string{"New proxy pods will get no servers for this cluster, but will become ready. THEIR CLIENTS WILL GET ERRORS. " +
+		"Move the applications to other proxies first, or use `remora pause` instead."}
+}
+
+func refuseManageWithoutPrimary(c *assess.Cluster) *model.Refusal {
+	return model.RefuseServer(c.PrimaryAddr, "primary", "primary %s is unavailable or read-only", c.PrimaryAddr).
+		Advising("wait until the other tool promotes another server, or make the primary writable. If the primary is down, " +
+			"start it first")
+}
+
+func refuseSilentAgent(c *assess.Cluster, node string) *model.Refusal {
+	return model.RefuseServer(c.PrimaryAddr, "proxies", "agent %s is not reporting", node).
+		Advising("start the agent. If its ProxySQL has ended, run `remora node remove %s --force`", node)
 }

@@ -2,15 +2,14 @@ package decision
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/model/phrase"
-
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
 )
@@ -23,20 +22,21 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 		return nil, ""
 	}
 	if in := unsyncedRestart(c); in != nil && v.State != model.StateWriterDown {
-		return in, say.RestartedUnsynced
+		return in, "the primary restarted, and its settings are not crash-safe (`sync_binlog` or " +
+			"`innodb_flush_log_at_trx_commit` is not 1)"
 	}
 	if in := commitsStalled(c); in != nil {
-		return in, say.ResumedCommitting
+		return in, "the primary resumed committing before a failover started"
 	}
 	if in := blockedBy(c, v, "PrimaryTooManyConnections"); in != nil {
 		in.LastWritable = time.Time{} // heartbeats keep their connection, so they do not show the beginning
-		return in, say.ConnectionLimitNeedsNoFailover
+		return in, "a failover does not help against a connection limit"
 	}
 	if in := blockedBy(c, v, "PrimaryStuck", "UnreachableMaster"); in != nil && v.State == model.StateWritesBlocked {
-		return in, say.DeathWasUnconfirmed
+		return in, "Remora could not confirm that the primary was dead"
 	}
 	if in := blockedOnPrimary(c, v); in != nil {
-		return in, say.NeededNoFailover
+		return in, "a failover would not have helped"
 	}
 	primary := c.Snapshot.Route.Writer
 	i := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return x.Server == primary })
@@ -50,7 +50,7 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	if len(v.Decision.Refusals) > 0 {
 		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
 	}
-	return in, say.PrimaryRecovered
+	return in, "the primary recovered before a failover started"
 }
 
 // blockedBy returns an outage if no client can write and a finding has one of the codes.
@@ -106,9 +106,10 @@ func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
 		return nil, ""
 	}
 	outage := diagnosis.RecoveryForFinding(c,
-		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: say.AllProxiesFenced})
+		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: "all proxies blocked writes, " +
+			"because their sidecars had no lease"})
 	outage.Intent.At, outage.Intent.LastBlocked = fence.From, fence.To
-	return &outage.Intent, say.ProxiesOpenedAgain
+	return &outage.Intent, "the proxies opened again for the same primary"
 }
 
 // commonFence returns the time that the last fences of all proxies have in common. If there is
@@ -172,7 +173,7 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	}
 	outage := diagnosis.RecoveryForFinding(c,
 		model.Finding{Code: model.CodeRestartedUnsynced, Server: s.Addr, Recovery: model.KindOutage,
-			Message: say.RestartMayHaveLost(s.Addr)})
+			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost", s.Addr)})
 	return &outage.Intent
 }
 

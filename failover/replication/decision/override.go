@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -26,7 +24,8 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
 			continue
 		}
-		no := *refuse.Unconfirmed(r.Subject, r.Message)
+		no := *model.RefuseServer(r.Subject, "unconfirmed", "the situation has changed since the dry run: %s", r.Message).
+			Advising("repeat the command, and read the overridden rules again")
 		return model.Decision{Message: fmt.Sprintf("%s: %s refused: %s", c.Snapshot.Cluster, c.Request.Kind, no),
 			Refusals: []model.Refusal{no}, Candidates: d.Candidates}
 	}
@@ -43,10 +42,10 @@ func overriddenHooks(c *assess.Cluster) []model.Refusal {
 	no := model.Refusal{Rule: "hook", Subject: c.PrimaryAddr, Overridable: true}
 	switch {
 	case req.Kind == model.KindSwitchover:
-		no.Message, no.Remedy = say.HooksMayFail, "omit --force"
+		no.Message, no.Remedy = "the before_switchover hooks may fail", "omit --force"
 	case last != nil && last.Intent.From == c.PrimaryAddr:
-		no.Message = say.StoppedByHook(last.Intent.ID, c.Ago(last.EndedAt), last.Error)
-		no.Remedy = say.CheckHookOutput(last.Intent.ID)
+		no.Message = fmt.Sprintf("failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt), last.Error)
+		no.Remedy = fmt.Sprintf("check the hook's output with `remora recovery show %s`", last.Intent.ID)
 	default:
 		return nil
 	}
@@ -56,14 +55,15 @@ func overriddenHooks(c *assess.Cluster) []model.Refusal {
 // RefuseDuringRecovery is the answer to a command that meets the open recovery.
 func RefuseDuringRecovery(c *assess.Cluster) *model.Refusal {
 	in := c.Intent
-	what := say.Recovery(in.Kind, in.ID, in.From, in.To)
-	no := refuse.RecoveryStillRunning(in.To, what, c.Ago(in.At))
+	what := fmt.Sprintf("%s %s from %s to %s", in.Kind, in.ID, in.From, in.To)
+	no := model.RefuseServer(in.To, "open_intent", "%s started %s and is still running", what, c.Ago(in.At)).
+		Advising("wait for the running recovery to finish")
 	switch {
 	case in.CancelledBy != "":
-		no.Message = say.NotEndedYet(what, in.DescribeState())
-		no.Remedy = say.FollowStatus(in.Cluster)
+		no.Message = fmt.Sprintf("%s %s, but has not ended yet", what, in.DescribeState())
+		no.Remedy = fmt.Sprintf("follow the next step of `remora status %s`", in.Cluster)
 	case !HasPassed(c):
-		no.Remedy += say.OrCancel(in.Cluster)
+		no.Remedy += fmt.Sprintf(", or cancel it with `remora recovery cancel %s`", in.Cluster)
 	}
 	return no
 }
@@ -107,7 +107,8 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	}
 	d.Intent, d.Overridden, d.Candidates = &changed, slices.Concat(overridden, remainingPause(c)), ch.List()
 	d.Loss = expectedLoss(c, &ch, overridden)
-	d.Message = say.ContinuingWithTarget(c.Snapshot.Cluster, in.Kind, in.ID, changed.To, changed.By)
+	d.Message = fmt.Sprintf("%s: %s %s is continuing with target %s, as requested by %s", c.Snapshot.Cluster, in.Kind, in.ID,
+		changed.To, changed.By)
 	return nil
 }
 
@@ -126,7 +127,7 @@ func refuseOverride(c *assess.Cluster) *model.Refusal {
 	case in.Kind != model.KindFailover && !hasFailed:
 		return no
 	case HasPassed(c):
-		no.Message = say.AlreadyAcceptsWrites(in.To)
+		no.Message = fmt.Sprintf("%s already accepts writes", in.To)
 		return no
 	}
 	return nil
@@ -141,26 +142,27 @@ func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil
 	}
-	message := say.AwaitsPossibleHolders(in.Kind, in.To)
+	message := fmt.Sprintf("the %s to %s waits for servers that may have or acknowledge transactions", in.Kind, in.To)
 	if step := stages[0][0]; step.OnlyWaits {
 		message = step.Reason
 	}
-	return []model.Refusal{*refuse.PlanWaits(in.To, message)}
+	return []model.Refusal{*model.RefuseServer(in.To, "durability", "%s", message).
+		Advising("start the servers that are down").Waivable()}
 }
 
 // RefuseCancel returns the reason why an operator cannot cancel a recovery now; nil if that is
 // possible. An empty ID means the open recovery.
 func RefuseCancel(c *assess.Cluster, id string) *model.Refusal {
 	in := c.Intent
-	no := &model.Refusal{Rule: "cannot_cancel", Remedy: say.SeeLastRecovery}
+	no := &model.Refusal{Rule: "cannot_cancel", Remedy: "run `remora recovery list` to see the result of the last one"}
 	switch {
 	case in == nil:
-		no.Message = say.NoRecovery
+		no.Message = "no recovery is running"
 	case id != "" && !in.Is(id):
-		no.Message = say.OtherRecovery(in.ID)
+		no.Message = fmt.Sprintf("the running recovery is now %s", in.ID)
 	case in.CancelledBy == "" && HasPassed(c):
-		no.Message = say.PastPointOfNoReturn(in.Kind, in.ID)
-		no.Remedy = say.SwitchBackLater(in.From)
+		no.Message = fmt.Sprintf("%s %s has passed its point of no return", in.Kind, in.ID)
+		no.Remedy = fmt.Sprintf("wait for its end. When %s is healthy, a switchover can return to it", in.From)
 	default:
 		return nil
 	}

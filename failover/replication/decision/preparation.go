@@ -7,8 +7,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -33,9 +31,11 @@ func PrepareTarget(c *assess.Cluster, x *assess.Server, r *model.Request) (*mode
 	now := c.Snapshot.TakenAt
 	p := *cmp.Or(c.Preparation, &model.Preparation{Target: x.Addr, Since: now, CheckedAt: now, Backlog: x.Unapplied()})
 	if p.Target != x.Addr {
-		return nil, refuse.OtherCatchUp(x.Addr, p.Target)
+		return nil, model.RefuseServer(x.Addr, "target", "another switchover is waiting for %s to catch up", p.Target).
+			Advising("wait for its end")
 	}
-	state := say.Backlog(phrase.Count(x.Unapplied(), "transaction"), t.ApplyRate, t.ReceiveRate)
+	state := fmt.Sprintf("%s left; it applies %.0f a second, and receives %.0f", phrase.Count(x.Unapplied(), "transaction"),
+		t.ApplyRate, t.ReceiveRate)
 	p.Request, p.Message = r.ID, fmt.Sprintf("%s has %s", x.Addr, state)
 	if t.IsMeasured && t.ApplyRate > 0 {
 		p.ApplyRate, p.ThrottleCost = t.ApplyRate, describeThrottleCost(t)
@@ -52,8 +52,9 @@ func PrepareTarget(c *assess.Cluster, x *assess.Server, r *model.Request) (*mode
 	case t.Longest <= limits.MaxLag.D():
 		return nil, nil
 	}
-	return nil, refuse.TooSlowToCatchUp(x.Addr, limits.CatchUpTimeout, phrase.Duration(now.Sub(p.Since)), state,
-		remedyForSlowTarget(c, x, &p))
+	return nil, model.RefuseServer(x.Addr, "lag",
+		"%s is too slow to catch up within switchover.catch_up_timeout (%s). After %s it has %s", x.Addr, limits.CatchUpTimeout,
+		phrase.Duration(now.Sub(p.Since)), state).Advising("%s", remedyForSlowTarget(c, x, &p))
 }
 
 // MayThrottle reports whether a request or the policy allows throttling, and the proxies can do it.
@@ -69,8 +70,8 @@ func canThrottle(c *assess.Cluster) bool {
 func describeThrottleCost(t assess.ApplyTime) string {
 	rate := min(t.ReceiveRate, throttledShare*t.ApplyRate)
 	took := time.Duration(float64(t.Usual) / (1 - rate/t.ApplyRate))
-	return say.ThrottleCost(phrase.UpperBound(max(time.Second, took.Round(time.Second))), t.ReceiveRate, rate,
-		phrase.Duration(model.MaxHold))
+	return fmt.Sprintf("it takes about %s, writes fall from %.0f to about %.0f a second, and a statement waits for up to %s",
+		phrase.UpperBound(max(time.Second, took.Round(time.Second))), t.ReceiveRate, rate, phrase.Duration(model.MaxHold))
 }
 
 // remedyForSlowTarget offers throttling, or says why it has not helped.
@@ -78,15 +79,17 @@ func remedyForSlowTarget(c *assess.Cluster, x *assess.Server, p *model.Preparati
 	t, otherwise := x.ApplyTime(), diagnosis.RemedyForLag(c, x)
 	switch {
 	case t.IsStalled():
-		return say.OneTransactionIsSlow(x.Addr, phrase.Duration(t.StalledFor.D()))
+		return fmt.Sprintf("%s has been applying one transaction for %s, so slower writes do not help. Try again when it is done",
+			x.Addr, phrase.Duration(t.StalledFor.D()))
 	case !canThrottle(c) || p.ThrottleCost == "":
 		return otherwise
 	case !p.IsThrottled:
-		return say.OfferThrottle(p.ThrottleCost, otherwise)
+		return fmt.Sprintf("add --throttle to slow down the writes: %s. Otherwise %s", p.ThrottleCost, otherwise)
 	case t.ReceiveRate > (1+throttledShare)/2*t.ApplyRate:
-		return say.WritesBypassHolds(phrase.Duration(model.MaxHold), otherwise)
+		return fmt.Sprintf("holds of up to %s have not slowed the writes enough. "+
+			"See docs/operate/switchover.md#if-throttling-does-not-help, or %s", phrase.Duration(model.MaxHold), otherwise)
 	}
-	return say.BacklogTooLarge(otherwise)
+	return fmt.Sprintf("raise switchover.catch_up_timeout, or %s", otherwise)
 }
 
 // NextHold returns how long the proxies must hold writes now, so that the target applies twice as

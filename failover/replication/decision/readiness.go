@@ -2,6 +2,7 @@ package decision
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,8 +10,6 @@ import (
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -27,11 +26,11 @@ const expiryWarning = 14 * 24 * time.Hour
 func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	switch {
 	case c.Intent != nil:
-		return model.NewReadiness(model.ReadinessUnknown, say.RecoveryInProgress(c.Intent.Kind))
+		return model.NewReadiness(model.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
 	case c.PrimaryAddr == "":
-		return model.NewReadiness(model.ReadinessUnknown, say.NoPrimaryYet)
+		return model.NewReadiness(model.ReadinessUnknown, "the cluster has no primary yet")
 	case !c.Primary.WasRead() && c.Reach(c.PrimaryAddr) == topology.Unclear:
-		return model.NewReadiness(model.ReadinessUnknown, say.PrimaryUnread)
+		return model.NewReadiness(model.ReadinessUnknown, "no sidecar has read the primary yet")
 	}
 	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended), risks: condition.Risks(c)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
@@ -46,7 +45,8 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	}
 	x.tryHooks()
 	if channel := c.Primary.UpstreamChannel(); c.NeedsNewCopy() && (channel == nil || !channel.Runs()) {
-		x.add(*refuse.StandbyNeedsCopy())
+		x.add(*model.Refuse("site", "this standby does not follow its upstream, and a restart of the channel does not help").
+			Advising("follow the advice of `remora status`"))
 	}
 	r := x.result()
 	if off, isOff := xslices.Find(blockers, isIntended); isOff && (c.Observed || r.Level != model.NotReady) {
@@ -89,7 +89,7 @@ func (x *preflight) result() model.Readiness {
 	case len(x.obstacles) > 0:
 		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
-		return model.NewReadiness(model.ReadinessUnknown, say.PreflightUnfinished)
+		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
 	}
 	if why := x.whyApplierIsUnproved(); why != nil {
 		return model.NewReadiness(model.ReadinessUnknown, why.String())
@@ -121,7 +121,7 @@ func (x *preflight) tryPlan() {
 	}
 	for _, r := range ch.Unusable(ch.Best) {
 		if t := c.RecentTest(x.target); r.Rule == model.RuleWrites && t != nil && t.IsLocked {
-			x.warnings = append(x.warnings, say.WouldEndSessions(x.target, t.Write))
+			x.warnings = append(x.warnings, fmt.Sprintf("a failover would end sessions on %s: %s", x.target, t.Write))
 		} else {
 			x.add(r)
 		}
@@ -133,7 +133,8 @@ func (x *preflight) tryPlan() {
 	x.findStoppedAppliers()
 	x.tryServers(c, &ch, slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...))
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
-		x.add(*refuse.TargetUnreachable(phrase.List(nodes), x.target))
+		x.add(*model.Refuse("preflight", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target).
+			Advising("connect to that server from there"))
 	}
 }
 
@@ -142,7 +143,8 @@ func (x *preflight) tryPlan() {
 func (x *preflight) findStoppedAppliers() {
 	for _, s := range x.Acknowledgers(x.PrimaryAddr) {
 		if s.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
-			x.warnings = append(x.warnings, say.AcknowledgesWithHeldApplier(s.Addr))
+			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
+				"if only this replica has received the last commit, a failover needs an operator", s.Addr))
 		}
 	}
 }
@@ -164,7 +166,8 @@ func (x *preflight) compareRights() {
 		}
 	}
 	if len(users) > 0 {
-		x.warnings = append(x.warnings, say.RightsDiffer(phrase.List(users), x.target))
+		x.warnings = append(x.warnings, fmt.Sprintf("the hosts, the password or the write privileges of %s differ on %s, "+
+			"which would be promoted; compare SHOW GRANTS with the primary", phrase.List(users), x.target))
 	}
 }
 
@@ -175,11 +178,14 @@ func (x *preflight) tryProxies() {
 		case p.RoutesNothing():
 		case p.OutlastsLease && (p.Silent || p.Hung):
 			if x.WhyNoDurabilityFence() != nil {
-				x.add(*refuse.CannotFenceProxy(p.Node))
+				x.add(*model.Refuse("preflight", "a failover would wait for ProxySQL on %s, which Remora cannot fence", p.Node).
+					Advising("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node confirm-fenced %s`",
+						p.Node, p.Node))
 			}
 		case p.Silent || p.Agent: // among hundreds of agents, one usually has a problem
 		case p.Conflict != "" || p.LoginRefused || p.Error != "":
-			x.add(*refuse.CannotUpdateProxy(p.Node, cmp.Or(p.Conflict, p.Error)))
+			x.add(*model.Refuse("preflight", "Remora cannot update ProxySQL on %s: %s", p.Node, cmp.Or(p.Conflict, p.Error)).
+				Advising("see the findings of that node"))
 		}
 		if !p.Silent && !p.Agent {
 			x.tryTargetIn(&p)
@@ -191,12 +197,14 @@ func (x *preflight) tryProxies() {
 func (x *preflight) tryTargetIn(p *topology.Proxy) {
 	// The lag for which a reader is shunned ends with its promotion.
 	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target && !f.Lagged }) {
-		x.add(*refuse.ProxyCannotUseTarget(p.Node, x.target))
+		x.add(*model.Refuse("preflight", "ProxySQL on %s fails to use %s, which would be promoted", p.Node, x.target).
+			Advising("check the accounts and the TLS settings of ProxySQL"))
 	}
 	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
 		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target
 	}) {
-		x.add(*refuse.ProxyAllowsNoConnection(p.Node, x.target))
+		x.add(*model.Refuse("preflight", "ProxySQL on %s allows no connection to %s as the writer", p.Node, x.target).
+			Advising("raise max_connections in mysql_servers"))
 	}
 }
 
@@ -204,31 +212,35 @@ func (x *preflight) tryTargetIn(p *topology.Proxy) {
 func (x *preflight) trySidecars() {
 	for _, s := range x.Snapshot.Sidecars {
 		if len(s.Problems) > 0 {
-			x.add(*refuse.SidecarCannotLead(s.Node, s.Problems[0]))
+			x.add(*model.Refuse("preflight", "the sidecar on %s could not lead a failover: %s", s.Node, s.Problems[0]).
+				Advising("fix the problem on that node"))
 		}
 		l := cmp.Or(s.LoginFailures, &topology.LoginFailures{})
 		for _, refused := range []topology.Refusals{l.Servers, l.Replication} {
 			if !s.Leads && refused.Count > 0 && x.Server(refused.First).Fresh() && x.Record(refused.First).Cloning == nil {
 				cause := model.CauseOn(refused.First, refused.Cause, time.Time{}).Quoting(refused.Error)
 				x.add(model.Refusal{Rule: "preflight", Causes: []model.Cause{cause}, Remedy: assess.RemedyFor(refused.Cause),
-					Message: say.SidecarCannotLogIn(s.Node, refused)})
+					Message: fmt.Sprintf("the sidecar on %s cannot log in to %s", s.Node, refused)})
 			}
 		}
 		if l.Proxy != "" && x.NeedsProxy {
-			x.add(*refuse.ProxyRefusesSidecar(s.Node, l.Proxy))
+			x.add(*model.Refuse("preflight", "ProxySQL on %s refuses a new session of its sidecar: %s", s.Node, l.Proxy).
+				Advising("correct proxysql.password on that node"))
 		}
 	}
 }
 
 // tryHooks examines the hooks that can stop a failover. A preflight never runs them.
 func (x *preflight) tryHooks() {
-	command := say.HookTestCommand(x.Snapshot.Cluster)
+	command := fmt.Sprintf("remora hooks test %s", x.Snapshot.Cluster)
 	for _, h := range x.BlockingHooks {
 		switch {
 		case h.Error != "":
-			x.add(*refuse.FailingHook(h.Name, h.Error, command))
+			x.add(*model.Refuse("preflight", "%s would stop a failover: %s", h.Name, h.Error).
+				Advising("fix the hook and run `%s`, or set `may_fail: true` for it", command))
 		case !h.HasSucceeded:
-			x.warnings = append(x.warnings, say.HookNeverSucceeded(h.Name, command))
+			x.warnings = append(x.warnings, fmt.Sprintf("%s can stop a failover, and has never succeeded on the leader; run `%s`",
+				h.Name, command))
 		}
 	}
 }
@@ -245,7 +257,7 @@ func expiries(c *assess.Cluster) (list []string) {
 				if left > 0 {
 					verb = "expires"
 				}
-				list = append(list, say.Expiry(e.Subject, verb, e.At.UTC().Format(time.DateTime)))
+				list = append(list, fmt.Sprintf("%s %s at %s UTC", e.Subject, verb, e.At.UTC().Format(time.DateTime)))
 			}
 		}
 	}

@@ -8,8 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -50,38 +48,44 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 		}
 	}
 	if len(d.Refusals) > 0 {
-		d.Message = say.SwitchoverRefused(c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
+		d.Message = fmt.Sprintf("%s: switchover from %s refused: %s", c.Snapshot.Cluster, c.PrimaryAddr, d.Refusals[0])
 		return d
 	}
 	ch.Overridden, d.Overridden = overridden, overridden
 	d.Intent = newIntent(c, model.KindSwitchover, &ch, RequestReason(c, len(overridden) > 0))
-	d.Message = say.SwitchingOverOnRequest(c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req), plan.SwitchoverTimeout(c))
+	d.Message = fmt.Sprintf("%s: switching over from %s to %s, requested by %s, with a timeout of %s",
+		c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr, byWhom(req), plan.SwitchoverTimeout(c))
 	return d
 }
 
 func primaryChecks(c *assess.Cluster) []assess.Precondition {
-	checks := []assess.Precondition{assess.MetCheck("no open recovery", say.NoRecoveryInCluster(c.Snapshot.Cluster))}
+	checks := []assess.Precondition{assess.MetCheck("no open recovery", fmt.Sprintf("no recovery is running in cluster %s",
+		c.Snapshot.Cluster))}
 	switch {
 	case c.IsChangingRole():
-		checks = append(checks, assess.FailedCheck("site", *refuse.SwitchoverInSiteState(c.Site.State)))
+		checks = append(checks, assess.FailedCheck("site", *model.Refuse("site", "the state of this site is %s", c.Site.State).
+			Advising("wait for the end of the site switch")))
 	case c.Primary.IsGroupMember():
 		checks = append(checks, assess.FailedCheck("plain replication", *c.Primary.RefuseGroupMember()))
 	case !c.Primary.Fresh():
-		checks = append(checks, assess.FailedCheck("primary reachable", *refuse.SwitchoverWithoutPrimary(c.PrimaryAddr,
-			c.Reach(c.PrimaryAddr).Describe(), insteadOfSwitchover(c))))
+		checks = append(checks, assess.FailedCheck("primary reachable", *model.RefuseServer(c.PrimaryAddr, "primary",
+			"primary %s is unavailable (%s)", c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe()).Advising("%s", insteadOfSwitchover(c))))
 	default:
-		checks = append(checks, assess.MetCheck("primary reachable", say.PrimaryLastSeen(c.PrimaryAddr, c.Ago(c.Primary.ReadAt))))
+		checks = append(checks, assess.MetCheck("primary reachable", fmt.Sprintf("primary %s was last seen %s",
+			c.PrimaryAddr, c.Ago(c.Primary.ReadAt))))
 		for _, r := range c.WhyStepsFail(c.Primary) {
 			r.Overridable = true
 			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
 		}
 		if c.Primary.IsWritableOrTop() {
-			checks = append(checks, assess.MetCheck("primary writable", say.PrimaryAcceptsWrites(c.PrimaryAddr)))
+			checks = append(checks, assess.MetCheck("primary writable", fmt.Sprintf("primary %s accepts writes", c.PrimaryAddr)))
 		} else {
 			holder, _ := c.LostByPrimary() // only a failover collects the lost transactions
 			checks = append(checks, assess.FailedCheck("primary writable", model.Refusal{
-				Rule: "primary", Subject: c.PrimaryAddr, Message: say.PrimaryReadOnly(c.PrimaryAddr, c.Primary.ReadOnlyWords()),
-				Remedy: say.CheckBeforeOpening(c.Snapshot.Cluster), Overridable: holder == nil,
+				Rule: "primary", Subject: c.PrimaryAddr, Message: fmt.Sprintf("primary %s is read-only (%s)",
+					c.PrimaryAddr, c.Primary.ReadOnlyWords()),
+				Remedy:      fmt.Sprintf("run `remora status %s` to see whether it is safe to make the primary writable", c.Snapshot.Cluster),
+				Overridable: holder == nil,
 			}))
 		}
 	}
@@ -91,13 +95,15 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 // insteadOfSwitchover describes what to do if the primary cannot be read.
 func insteadOfSwitchover(c *assess.Cluster) string {
 	if !c.IsDead(c.PrimaryAddr) {
-		return say.CheckThenFailOver(c.Snapshot.Cluster)
+		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`",
+			c.Snapshot.Cluster, c.Snapshot.Cluster)
 	}
 	if held := diagnosis.HeldBack(c); len(held) > 0 {
 		r := diagnosis.MainReason(held)
-		return say.FailoverNeededInstead(r.Message, r.Remedy)
+		return fmt.Sprintf("the primary is dead, so a failover is needed instead. Remora has not started one, because %s; %s",
+			r.Message, r.Remedy)
 	}
-	return say.AwaitFailover(c.Snapshot.Cluster)
+	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", c.Snapshot.Cluster)
 }
 
 // ProxyChecks requires that every proxy can pause: it has the current route, and its lease is
@@ -107,23 +113,25 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 	for _, p := range c.Snapshot.Proxies {
 		switch {
 		case p.IsSilentAgent():
-			off = append(off, say.AgentSilent(p.Node))
+			off = append(off, fmt.Sprintf("agent %s is not reporting, so clients of its proxy may get errors", p.Node))
 		case p.Conflict != "":
-			behind = append(behind, say.ProxyConflict(p.Node, p.Conflict))
+			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
 		case p.RoutesNothing(): // its writer is fenced after a restart
 			cause, _ := diagnosis.WhyProxyBlocks(c, p)
 			off = append(off, phrase.Clause(cause.String()))
 		case p.SidecarProblem != "": // clients would wait until its lease has expired
 			behind = append(behind, p.DescribeProblem())
 		case p.LeaseExpired:
-			behind, lost = append(behind, say.SidecarSilent(p.Node, c.Ago(p.Seen))), append(lost, p.Node)
+			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node, c.Ago(p.Seen))),
+				append(lost, p.Node)
 		case p.Hung:
 			cause, actions := diagnosis.WhyProxyBlocks(c, p)
 			behind, hung = append(behind, phrase.Clause(cause.String())), append(hung, phrase.Clause(advise(c, actions)[0].Text))
 		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
-			off = append(off, say.AgentStarting(p.Node))
+			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
 		case p.Epoch < c.Snapshot.Route.Epoch:
-			behind = append(behind, say.ProxyOutdated(p.Node, p.Epoch, c.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
+			behind = append(behind, fmt.Sprintf("the proxy on %s has not applied the newest route yet (it has number %d, "+
+				"and the newest is %d)%s", p.Node, p.Epoch, c.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
 		}
 	}
 	if len(behind) == 0 {
@@ -131,14 +139,17 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 		if len(off) > 0 {
 			sentence = fmt.Sprintf("%d of %s", len(c.Snapshot.Proxies)-len(off), sentence)
 		}
-		off = append([]string{say.AtEpoch(sentence, c.Snapshot.Route.Epoch)}, off...)
+		off = append([]string{fmt.Sprintf("%s at epoch %d", sentence, c.Snapshot.Route.Epoch)}, off...)
 		return []assess.Precondition{assess.MetCheck("proxies", strings.Join(off, "; "))}
 	}
-	change := say.FixProxyOrForce(c.Snapshot.Cluster)
+	change := fmt.Sprintf("fix the proxy problem that `remora status` shows, or run `remora switchover %s --force`",
+		c.Snapshot.Cluster)
 	if len(hung) > 0 { // --force does not help then
 		change = strings.Join(hung, "; ")
 	} else if len(lost) > 0 {
-		change = say.StartSidecarOrForce(phrase.List(lost), c.Snapshot.Cluster, lost[0])
+		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If a host is permanently lost, "+
+			"make sure that its ProxySQL is stopped. Then remove that node, for example with `remora node remove %s --force`",
+			phrase.List(lost), c.Snapshot.Cluster, lost[0])
 	}
 	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
 	return []assess.Precondition{assess.FailedCheck("proxies",
@@ -149,12 +160,12 @@ func ProxyChecks(c *assess.Cluster) []assess.Precondition {
 // site now; nil if they could.
 func RefusePause(c *assess.Cluster) *model.Refusal {
 	if in := c.Intent; in != nil {
-		return refuse.RecoveryRunning(in.Kind, in.ID)
+		return model.Refuse("open_intent", "%s %s is running", in.Kind, in.ID).Advising("wait for its end")
 	}
 	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), diagnosis.PrivilegedSessions(c),
 		ProxyChecks(c)) {
 		if !x.OK {
-			x.Refusal.Remedy = say.CorrectAndSeeStatus
+			x.Refusal.Remedy = "correct this; see `remora status`"
 			return &x.Refusal
 		}
 	}
@@ -172,8 +183,11 @@ func foreignSources(c *assess.Cluster) []assess.Precondition {
 	if !c.Primary.Fresh() || len(foreign) == 0 {
 		return nil
 	}
-	return []assess.Precondition{assess.FailedCheck("sources of the primary", *refuse.OutsideSources(c.PrimaryAddr,
-		topology.JoinAddrs(foreign), c.Snapshot.Cluster))}
+	return []assess.Precondition{assess.FailedCheck("sources of the primary", *model.RefuseServer(c.PrimaryAddr, "sources",
+		"primary %s replicates from %s, outside cluster %s. A switchover would stop that replication",
+		c.PrimaryAddr, topology.JoinAddrs(foreign), c.Snapshot.Cluster).
+		Advising("remove the external replication from the primary first. Alternatively, use --force, " +
+			"and then set up that replication on the new primary").Waivable())}
 }
 
 // replicationAccount checks, before a switchover, the account with which replicas connect to their
@@ -183,13 +197,20 @@ func replicationAccount(c *assess.Cluster) []assess.Precondition {
 	t := c.RecentTest(c.PrimaryAddr)
 	switch {
 	case t == nil || t.Login != "":
-		return []assess.Precondition{assess.MetCheck(name, say.ReplicationAccountUntested)}
+		return []assess.Precondition{assess.MetCheck(name, "the replication account was not tested")}
 	case t.GetsNoPassword:
-		return []assess.Precondition{assess.FailedCheck(name, *refuse.PrimaryGetsNoPassword(c.PrimaryAddr))}
+		return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "replication_account",
+			"primary %s could not become a replica, because Remora sends the replication password only to servers that its "+
+				"configuration file lists", c.PrimaryAddr).
+			Advising("add the server to discovery.allow on each voter, and run `remora config reload`").Waivable())}
 	case t.Untested != "":
-		return []assess.Precondition{assess.MetCheck(name, say.ReplicationAccountUntestable(t.Untested))}
+		return []assess.Precondition{assess.MetCheck(name,
+			fmt.Sprintf("the replication account cannot be tested from the leader: %s", t.Untested))}
 	case t.Replication == "":
-		return []assess.Precondition{assess.MetCheck(name, say.ReplicationAccountAccepted(c.PrimaryAddr))}
+		return []assess.Precondition{assess.MetCheck(name, fmt.Sprintf("primary %s accepts the replication account", c.PrimaryAddr))}
 	}
-	return []assess.Precondition{assess.FailedCheck(name, *refuse.ReplicationAccountRejected(c.PrimaryAddr, t.Replication))}
+	return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "replication_account",
+		"primary %s rejects the replication account, and a new primary has the same accounts: %s", c.PrimaryAddr, t.Replication).
+		Advising("fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on the sidecars").
+		Waivable())}
 }

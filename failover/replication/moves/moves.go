@@ -7,11 +7,10 @@ package moves
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -81,7 +80,7 @@ func stepsOf(c *assess.Cluster, m model.Move) ([]model.Step, *model.Refusal) {
 }
 
 func stop(s *assess.Server) model.Step {
-	return model.Step{Kind: model.StopReplica, Target: s.Addr, Reason: say.StopsReplicating(s.Addr)}
+	return model.Step{Kind: model.StopReplica, Target: s.Addr, Reason: fmt.Sprintf("%s stops replicating", s.Addr)}
 }
 
 // acknowledges reports whether a replica may have the only copy of acknowledged transactions apart
@@ -114,7 +113,8 @@ func copyRelayLog(c *assess.Cluster, s *assess.Server) (steps []model.Step) {
 			continue
 		}
 		steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: src.Received.Set(),
-			Wait: c.Policy.Lag.Max + margin, Reason: say.MustCopyAcknowledged(o.Addr, s.Addr)})
+			Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply the transactions that %s has acknowledged",
+				o.Addr, s.Addr)})
 	}
 	return steps[:max(0, min(needed, len(steps)))]
 }
@@ -127,7 +127,7 @@ func handOver(c *assess.Cluster, s *assess.Server, others ...*assess.Server) (st
 		(src.SQL == topology.ThreadYes && !s.HasApplied(src.Received))); {
 	case isRunning && acknowledges(c, s):
 		steps = append(steps, model.Step{Kind: model.ApplyRelayLog, Target: s.Addr, Wait: c.Policy.Lag.Max + margin,
-			Reason: say.MustApplyAcknowledged(s.Addr)})
+			Reason: fmt.Sprintf("%s must stop its IO thread and apply the transactions that it has acknowledged", s.Addr)})
 	case isRunning:
 		steps = append(steps, stop(s))
 	default:
@@ -136,7 +136,7 @@ func handOver(c *assess.Cluster, s *assess.Server, others ...*assess.Server) (st
 	for _, o := range others {
 		if len(steps) > 0 || !o.HasApplied(s.Executed) {
 			steps = append(steps, model.Step{Kind: model.CatchUp, Target: o.Addr, Until: s.Executed.Set(),
-				Wait: c.Policy.Lag.Max + margin, Reason: say.MustApplyExecuted(o.Addr, s.Addr)})
+				Wait: c.Policy.Lag.Max + margin, Reason: fmt.Sprintf("%s must apply all transactions that %s has executed", o.Addr, s.Addr)})
 		}
 	}
 	return steps
@@ -147,7 +147,8 @@ func detach(c *assess.Cluster, s *assess.Server) ([]model.Step, *model.Refusal) 
 		return nil, nil
 	}
 	if below := c.ReplicasOf(s.Addr); len(below) > 0 {
-		return nil, refuse.DetachWithReplicas(s.Addr, below[0].Addr, c.PrimaryAddr)
+		return nil, model.RefuseServer(s.Addr, "replicas", "%s replicates from %s", below[0].Addr, s.Addr).
+			Advising("run `remora replica relocate --replicas-of %s --below %s` first", s.Addr.ShellWord(), c.PrimaryAddr.ShellWord())
 	}
 	var others []*assess.Server
 	if acknowledges(c, s) {
@@ -155,7 +156,7 @@ func detach(c *assess.Cluster, s *assess.Server) ([]model.Step, *model.Refusal) 
 		others = others[:min(len(others), c.WaitCount(c.Primary))]
 	}
 	return append(handOver(c, s, others...), model.Step{Kind: model.Detach, Target: s.Addr,
-			Reason: say.WillBeDetached(s.Addr)}),
+			Reason: fmt.Sprintf("%s will no longer have a replication source and will stay read-only", s.Addr)}),
 		cmp.Or(refuseLastAcknowledger(c, s), refuseDetach(c, s), refuseLag(c, s, acknowledges(c, s)))
 }
 
@@ -170,7 +171,7 @@ func follow(c *assess.Cluster, s *assess.Server, source topology.Addr) ([]model.
 	}
 	step := model.Step{
 		Kind: model.Repoint, Target: s.Addr, Source: source, SemiSync: c.ReplicaSemiSync(s),
-		Reason:         say.ReplicatesFrom(s.Addr, source),
+		Reason:         fmt.Sprintf("%s replicates from %s", s.Addr, source),
 		ChannelOptions: model.ChannelOptions{Model: c.ModelFor(s, source)},
 	}
 	if old == source && src.GTID {

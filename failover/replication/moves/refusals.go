@@ -2,12 +2,11 @@ package moves
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -29,13 +28,15 @@ func refuseCluster(c *assess.Cluster) *model.Refusal {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.Intent != nil:
-		return refuse.RecoveryRunning(c.Intent.Kind, c.Intent.ID)
+		return model.Refuse("open_intent", "%s %s is running", c.Intent.Kind, c.Intent.ID).Advising("wait for its end")
 	case c.PrimaryAddr == "":
-		return refuse.NoPrimaryYet()
+		return model.Refuse("route", "the primary is not known yet").Advising("check `remora status`")
 	case !c.Primary.Fresh():
-		return refuse.PrimaryUnread(c.PrimaryAddr)
+		return model.RefuseServer(c.PrimaryAddr, "stale", "primary %s cannot be read", c.PrimaryAddr).
+			Advising("check `remora status`, and try again")
 	case !c.UsesGTID:
-		return refuse.MoveWithoutGTID(c.PrimaryAddr)
+		return model.RefuseServer(c.PrimaryAddr, "gtid", "the cluster does not use GTID positioning").
+			Advising("enable GTID positioning, or reconfigure the replica manually")
 	}
 	return nil
 }
@@ -49,17 +50,19 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 	src, isDetached := s.Channel(), c.Record(a).Manual.Action == model.MoveDetach
 	switch {
 	case s == c.Primary:
-		return refuse.MoveOfPrimary(a)
+		return model.RefuseServer(a, "target", "%s is the primary", a).Advising("to change the primary, run `remora switchover`")
 	case s == c.RingPartner() || s.MultiSource():
-		return refuse.MoveWithChannels(a)
+		return model.RefuseServer(a, "channels", "%s either has several sources or is in a replication ring with the primary", a).
+			Advising("reconfigure its replication manually")
 	case s.IsWritableOrTop():
-		return refuse.MoveOfWritable(a)
+		return model.RefuseServer(a, "writable", "%s accepts writes", a).Advising("make it read-only first")
 	case src == nil && !isDetached && (m.Action != model.MoveDetach || !c.IsMoving(a)):
-		return refuse.MoveWithoutSource(a, c.Snapshot.Cluster)
+		return model.RefuseServer(a, "no_replica", "%s has no replication source and was not detached with `remora replica detach`",
+			a).Advising("run `remora server rejoin %s %s`", c.Snapshot.Cluster, a.ShellWord())
 	case src == nil && (m.Action == model.MoveStop || m.Action == model.MoveStart):
-		return refuse.Detached(a)
+		return model.RefuseServer(a, "no_replica", "%s is detached", a).Advising("run `remora replica attach %s`", a.ShellWord())
 	case src != nil && !src.GTID:
-		return refuse.ReplicaWithoutGTID(a)
+		return model.RefuseServer(a, "gtid", "%s does not use GTID positioning", a).Advising("enable GTID positioning on it")
 	}
 	return nil
 }
@@ -69,13 +72,15 @@ func refuseReplica(c *assess.Cluster, m model.Move) *model.Refusal {
 func refuseUnusable(c *assess.Cluster, a topology.Addr) *model.Refusal {
 	switch s := c.Server(a); {
 	case s == nil:
-		return refuse.NotInCluster(a, c.Snapshot.Cluster)
+		return model.RefuseServer(a, "target", "%s is not a server of cluster %s", a, c.Snapshot.Cluster).
+			Advising("see `remora topology %s`", c.Snapshot.Cluster)
 	case !s.Fresh():
-		return refuse.ServerUnread(a, s.Reach.Describe())
+		return model.RefuseServer(a, "stale", "%s cannot be read (%s)", a, s.Reach.Describe()).
+			Advising("check `remora status`, and try again")
 	case s.IsGroupMember():
 		return s.RefuseGroupMember()
 	case c.ActiveRejoin(a) != nil || c.Record(a).Cloning != nil:
-		return refuse.BeingRejoined(a)
+		return model.RefuseServer(a, "busy", "%s is being rejoined", a).Advising("complete the rejoin first")
 	}
 	return nil
 }
@@ -87,10 +92,13 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 	}
 	to := c.Server(source)
 	if to == s || (to != c.Primary && c.ReplicatesFrom(source, s.Addr)) {
-		return refuse.Cycle(source, s.Addr, phrase.When(to != s, " through %s", source))
+		return model.RefuseServer(source, "cannot_follow", "%s would replicate from itself%s", s.Addr, phrase.When(to != s,
+			" through %s", source)).Advising("choose a source that does not replicate from %s, directly or indirectly", s.Addr)
 	}
 	if t := c.LastTest(source); t != nil && t.GetsNoPassword && to != c.Primary && source != c.SourceOf(s.Addr) {
-		return refuse.SourceGetsNoPassword(source, s.Addr)
+		return model.RefuseServer(source, "replication_account",
+			"%s would send the replication password to %s, which the configuration file of the leader does not list", s.Addr, source).
+			Advising("add the server to discovery.allow on each voter, and run `remora config reload`")
 	}
 	if source != c.SourceOf(s.Addr) {
 		if r := cmp.Or(refuseIntermediate(c, to), refuseData(c, s, to)); r != nil {
@@ -101,9 +109,11 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 	case why == nil:
 		return nil
 	case !s.Below(to).IsCompatible():
-		return refuse.IncompatibleSource(s.Addr, why)
+		return model.RefuseServer(s.Addr, "cannot_follow", "%s", why).
+			Advising("choose a source whose version is not newer than the replica's, and do not mix MySQL and MariaDB. " +
+				"Also check that the binlog_format settings are compatible")
 	default:
-		return refuse.CannotFollowSource(s.Addr, why)
+		return model.RefuseServer(s.Addr, "cannot_follow", "%s", why).Advising("choose another source, or see `remora doctor`")
 	}
 }
 
@@ -111,20 +121,23 @@ func refuseSource(c *assess.Cluster, s *assess.Server, source topology.Addr) *mo
 // primary.
 func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 	if to != c.Primary && !c.ReplicatesFrom(to.Addr, c.PrimaryAddr) {
-		return refuse.SourceOutsideTree(to.Addr, c.PrimaryAddr)
+		return model.RefuseServer(to.Addr, "no_replica", "%s does not replicate from primary %s", to.Addr, c.PrimaryAddr).
+			Advising("choose another source")
 	}
 	for _, to := range append([]*assess.Server{to}, c.Between(to)...) {
 		switch a := to.Addr; {
 		case to == c.Primary:
 			return nil
 		case !to.Replicates():
-			return refuse.SourceStopped(a)
+			return model.RefuseServer(a, "stopped", "%s is not replicating", a).Advising("start its replication, or choose another source")
 		case !to.LogsReplicated || to.LogClosed:
-			return refuse.SourceWithoutLog(a)
+			return model.RefuseServer(a, "log_bin", "%s does not write the primary's transactions to its binary log", a).
+				Advising("choose another source")
 		case to.Channel().Filters != "" || to.BinlogFilters != "":
-			return refuse.SourceFiltered(a)
+			return model.RefuseServer(a, "filters", "%s has replication or binary log filters, so its replicas would miss transactions",
+				a).Advising("choose another source")
 		case to.IsDelayed():
-			return refuse.SourceDelayed(a, to.Channel().Delay)
+			return model.RefuseServer(a, "delayed", "%s is delayed by %s", a, to.Channel().Delay).Advising("choose another source")
 		}
 	}
 	return nil
@@ -133,21 +146,24 @@ func refuseIntermediate(c *assess.Cluster, to *assess.Server) *model.Refusal {
 // refuseData describes which transactions or rows prevent that a server gets a new source.
 func refuseData(c *assess.Cluster, s, to *assess.Server) *model.Refusal {
 	rejoin := func(a topology.Addr) string {
-		return say.SeeRejoinOptions(c.Snapshot.Cluster, a)
+		return fmt.Sprintf("run `remora server rejoin %s %s --dry-run` to see your options", c.Snapshot.Cluster, a.ShellWord())
 	}
 	for _, x := range []*assess.Server{s, to} {
 		if errant := x.Errant; !errant.Empty() {
-			return refuse.MoveWithErrant(x.Addr, assess.ClipSet(errant), rejoin(x.Addr))
+			return model.RefuseServer(x.Addr, "errant", "%s has errant transactions: %s", x.Addr, assess.ClipSet(errant)).
+				Advising("%s", rejoin(x.Addr))
 		}
 	}
 	if to.IsTainted() {
-		return refuse.SourceIncomplete(to.Addr, to.Integrity.Message)
+		return model.RefuseServer(to.Addr, "incomplete", "%s", to.Integrity.Message).Advising("choose another source")
 	}
 	if src := s.Channel(); src != nil && src.SQLErrno != 0 {
-		return refuse.MoveWithSQLError(s.Addr, src.SQLErrno)
+		return model.RefuseServer(s.Addr, "sql_error", "the SQL thread on %s stopped with error %d", s.Addr, src.SQLErrno).
+			Advising("correct the error first")
 	}
 	if c.RowsMayDiffer(s.Addr, c.PrimaryAddr) != nil && !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
-		return refuse.MoveWithDifferentRows(s.Addr, rejoin(s.Addr))
+		return model.RefuseServer(s.Addr, "incomplete", "the rows on %s may differ from those on the primary", s.Addr).
+			Advising("%s", rejoin(s.Addr))
 	}
 	return nil
 }
@@ -163,20 +179,25 @@ func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal 
 	if have > 0 {
 		left = "only " + phrase.Count(have, "replica")
 	}
-	return refuse.LastAcknowledger(s.Addr, c.PrimaryAddr, phrase.Count(want, "acknowledgement"), left)
+	return model.RefuseServer(s.Addr, "acknowledgements",
+		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr, phrase.Count(want,
+			"acknowledgement"), s.Addr, left).Advising("first connect another semi-sync replica directly to the primary")
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.
 func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	remedy := say.StopInstead(s.Addr)
+	remedy := fmt.Sprintf("run `remora replica stop %s` instead", s.Addr.ShellWord())
 	if s.IsDelayed() || s.Channel().Filters != "" {
-		return refuse.DetachRemovesOptions(s.Addr, remedy)
+		return model.RefuseServer(s.Addr, "channels", "detaching %s would remove its replication delay or replication filters",
+			s.Addr).Advising("%s", remedy)
 	}
 	usable := xslices.Filter(c.Servers, func(o *assess.Server) bool {
 		return o != c.Primary && o.Fresh() && o.IsReplica() && o.CanAcknowledge()
 	})
 	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, s) && len(usable) == c.WaitCount(c.Primary)+1 {
-		return refuse.DetachBlocksFailover(s.Addr, remedy)
+		return model.RefuseServer(s.Addr, "acknowledgements",
+			"detaching %s would block automatic failover, because a new primary would have too few semi-sync replicas", s.Addr).
+			Advising("%s", remedy)
 	}
 	return nil
 }
@@ -191,7 +212,8 @@ func delayOf(s *assess.Server) time.Duration {
 // refuseLag refuses a move that would have to wait too long for a server.
 func refuseLag(c *assess.Cluster, s *assess.Server, mustWait bool) *model.Refusal {
 	if lag, known := s.TimeToCatchUp(); mustWait && known && lag+delayOf(s) > c.Policy.Lag.Max.D() {
-		return refuse.MoveWithLag(s.Addr, phrase.Duration(lag))
+		return model.RefuseServer(s.Addr, "lag", "%s is lagging by %s, which exceeds lag.max", s.Addr, phrase.Duration(lag)).
+			Advising("wait until the replica has caught up")
 	}
 	return nil
 }

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -72,5 +72,6 @@ func DescribeFailure(c *assess.Cluster, stage model.Stage) string {
 	if last == nil {
 		return ""
 	}
-	return say.StepKeepsFailing(last.Step, phrase.Duration(c.Snapshot.TakenAt.Sub(last.First)), last.Error)
+	return fmt.Sprintf("; the step \"%s\" has been failing for %s: %s",
+		last.Step, phrase.Duration(c.Snapshot.TakenAt.Sub(last.First)), last.Error)
 }

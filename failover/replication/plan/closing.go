@@ -1,10 +1,10 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 )
 
@@ -23,7 +23,7 @@ func (p *Planner) closeReplicas() {
 		mayBeOpened := s.Addr == p.In.From || p.planned(model.Promote, s.Addr) || s.Addr == p.In.To
 		if isWaiting && !isChanged && !mayBeOpened && p.MustBeClosed(s) {
 			p.stages[0] = append(p.stages[0], model.Step{Kind: model.SetReadOnly, Target: s.Addr, Optional: true,
-				ReadsStart: true, Reason: say.StillWritable(s.Addr)})
+				ReadsStart: true, Reason: fmt.Sprintf("%s is up and still writable", s.Addr)})
 		}
 	}
 }

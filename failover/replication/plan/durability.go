@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -71,7 +71,7 @@ func stopStep(p *Planner, s *assess.Server) (model.Step, bool) {
 	}
 	return model.Step{
 		Kind: model.StopReceiving, Target: s.Addr, Source: source, Optional: true,
-		Reason: say.MustStopAcknowledging(s.Addr, p.In.From),
+		Reason: fmt.Sprintf("%s must stop acknowledging writes from %s", s.Addr, p.In.From),
 	}, true
 }
 
@@ -88,12 +88,12 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	if len(missing) == 0 {
 		return nil, ""
 	}
-	words := say.ProxiesMustStopFirst(phrase.List(missing), p.In.From)
+	words := fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)
 	if p.Policy.Durability != policy.SemiSync || !p.replacesFailedPrimary {
 		return missing, words
 	}
 	if why := p.WhyMayCommit(); why != nil {
-		return missing, say.CouldStillCommit(words, why)
+		return missing, fmt.Sprintf("%s. The old primary could still commit, because %s", words, why)
 	}
 	if !isEarly(p) {
 		return nil, ""
@@ -103,7 +103,7 @@ func proxiesToAwait(p *Planner) (nodes []string, why string) {
 			nodes = append(nodes, x.Node)
 		}
 	}
-	return nodes, say.ProxiesMustStopFirst(phrase.List(nodes), p.In.From)
+	return nodes, fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(nodes), p.In.From)
 }
 
 // secureFence makes the durability fence permanent before the route ignores a proxy. A restart
@@ -131,12 +131,14 @@ func (p *Planner) secureFence() {
 			steps = append(steps, step)
 		case !ok && s.Record.Held.Receiver:
 			steps = append(steps, model.Step{Kind: model.SetSemiSync, Target: s.Addr, Optional: true,
-				SemiSync: &model.SemiSyncPlan{}, Reason: say.MustNotAcknowledgeLater(s.Addr, p.In.From)})
+				SemiSync: &model.SemiSyncPlan{}, Reason: fmt.Sprintf(
+					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", s.Addr, p.In.From)})
 		}
 	}
 	if len(p.stages) == 0 {
 		p.add(model.Step{Kind: model.FenceProxies, Mode: p.In.Mode(),
-			Reason: say.WouldAcknowledgeAfterRestart(phrase.List(open), p.In.From, stopped[0].Addr)})
+			Reason: fmt.Sprintf("ProxySQL on %s may still send writes to %s, and %s would acknowledge them after a restart",
+				phrase.List(open), p.In.From, stopped[0].Addr)})
 	}
 	last := &p.stages[len(p.stages)-1]
 	*last = append(*last, markAwaited(p, steps)...)
@@ -166,7 +168,7 @@ func fenceAgain(p *Planner, ch *promotion.Choice) bool {
 	}
 	if why := whyTargetMayLack(p, ch); why != nil {
 		steps = append(steps, model.Step{Kind: model.SetReadOnly, Target: p.target,
-			Reason: say.PromotionRepeated(why.String())})
+			Reason: fmt.Sprintf("%s, so the promotion is repeated", why.String())})
 	}
 	if len(steps) > 0 {
 		p.stages = []model.Stage{steps}
@@ -185,10 +187,10 @@ func whyTargetMayLack(p *Planner, ch *promotion.Choice) *reason.Reason {
 	unread := xslices.Filter(ch.All, func(o *promotion.Candidate) bool { return o.WasRead() && !o.Fresh() })
 	for _, o := range slices.Concat(ch.DataSources(), unread) {
 		if o.ChannelTo(p.In.From) != nil && o.Counted.Compare(x.Counted) == gtid.Ahead {
-			return say.ReceivedMoreThanTarget.Reason(o.Addr, p.In.From, p.target)
+			return reason.Newf("%s has received more from %s than %s", o.Addr, p.In.From, p.target)
 		}
 	}
 	q := p.QuorumFor(x.Server, nil)
-	return say.MayHaveReturned.If(!x.Refused(model.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
-		topology.JoinAddrs(q.Unseen), p.In.From)
+	return reason.If(!x.Refused(model.RuleErrant) && len(q.Unseen) > q.All-q.Needed,
+		"%s cannot be reached, and may have returned to %s before all proxies were fenced", topology.JoinAddrs(q.Unseen), p.In.From)
 }

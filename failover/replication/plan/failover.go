@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -24,7 +23,7 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case relief != nil && settled:
 		p.target = relief.Addr
 		p.add(model.Step{Kind: model.Retarget, Target: p.target,
-			Reason: say.EqualTargetIsReady(p.In.To, p.target)})
+			Reason: fmt.Sprintf("%s cannot be promoted right now, and %s has received all the same transactions", p.In.To, p.target)})
 		return true
 	case ch.Ok() && ch.Best.Addr != p.In.To && settled && p.isBetter(ch.Best, kept):
 		p.target = ch.Best.Addr
@@ -34,7 +33,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 		return true
 	case p.Server(p.In.From).Fresh() && settled:
 		p.stages = nil // without a new primary, the old one is not fenced
-		p.rollBack(say.OldPrimaryIsOnlyChoice(p.In.From, p.In.To))
+		p.rollBack(fmt.Sprintf("the old primary %s is responding again, and neither %s nor any other replica can be promoted",
+			p.In.From, p.In.To))
 	case len(retries) > 0:
 		p.add(retries...)
 	case p.Policy.Durability == policy.SemiSync && settled && (!ch.Missing.Empty() || ch.Unread != ""):
@@ -42,7 +42,8 @@ func chooseTarget(p *Planner, ch *promotion.Choice) bool {
 	case settled && len(ch.Refusals) > 0:
 		awaitCandidate(p, ch.Refusals[0].String())
 	default:
-		awaitCandidate(p, say.PromotionUnknown(p.In.To, p.Reach(p.In.To).Describe()))
+		awaitCandidate(p, fmt.Sprintf("%s is unavailable (%s), so Remora cannot tell whether it was already promoted",
+			p.In.To, p.Reach(p.In.To).Describe()))
 	}
 	return false
 }
@@ -87,13 +88,13 @@ func (p *Planner) isBetter(best *promotion.Candidate, kept promotion.Choice) boo
 func whyRetarget(p *Planner, kept promotion.Choice) string {
 	switch {
 	case !kept.Ok():
-		return say.TargetUnfit(p.In.To, p.target)
+		return fmt.Sprintf("%s can no longer be promoted, but %s can", p.In.To, p.target)
 	case kept.Best.Yields:
 		return kept.Best.Doubt.String()
 	case kept.Best.Late:
-		return say.TargetLags(p.In.To, p.target)
+		return fmt.Sprintf("%s lags, %s does not", p.In.To, p.target)
 	default:
-		return say.ReceivedMore(p.target, p.In.To)
+		return fmt.Sprintf("%s received more than %s", p.target, p.In.To)
 	}
 }
 
@@ -137,7 +138,8 @@ func attachReplicas(p *Planner) bool {
 			stop.Optional = false
 			stops = append(stops, stop)
 		}
-		step.Reason = say.MustAcknowledgeNewPrimary(step.Target, p.In.From, p.target)
+		step.Reason = fmt.Sprintf("%s must stop acknowledging writes from %s, and start acknowledging writes from %s",
+			step.Target, p.In.From, p.target)
 		steps = append(steps, step)
 	}
 	areTooFew := attached+counted < p.WaitCount(p.Server(p.target))

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -44,7 +44,7 @@ func (p byGTID) gather(ch *promotion.Choice) {
 	var donorDrain []model.Step // a donor sends only what it has applied
 	if !donor.HasAppliedAll() {
 		donorDrain = []model.Step{{Kind: model.ApplyRelayLog, Target: donor.Addr, Wait: wait, BlocksWrites: true,
-			Reason: say.DonorMustApply(donor.Addr, p.target)}}
+			Reason: fmt.Sprintf("%s must apply its relay log before it can send the missing transactions to %s", donor.Addr, p.target)}}
 	}
 	src := x.ChannelTo(donor.Addr)
 	if src == nil || src.IO == topology.ThreadNo || src.Delay > 0 { // no other step would start its IO thread
@@ -58,19 +58,19 @@ func (p byGTID) gather(ch *promotion.Choice) {
 		}
 		step := p.repoint(p.target, donor.Addr)
 		step.Optional, step.BlocksWrites, step.Reason = false, true,
-			say.ReceivedMore(donor.Addr, p.target)
+			fmt.Sprintf("%s received more than %s", donor.Addr, p.target)
 		p.add(step)
 	}
 	p.add(append(donorDrain, model.Step{
 		Kind: model.CatchUp, Target: p.target, Until: donor.Received.Set(), Wait: wait, BlocksWrites: true,
-		Reason: say.MustFetchFromDonor(p.target, donor.Addr),
+		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr),
 	})...)
 	applyOnCandidate(p.Planner, x)
 }
 
 func applyOnCandidate(p *Planner, x *promotion.Candidate) {
 	p.add(model.Step{Kind: model.ApplyRelayLog, Target: x.Addr, Wait: attemptWait, BlocksWrites: true,
-		Reason: say.MustApplyRelayLog(x.Addr)})
+		Reason: fmt.Sprintf("%s must apply its relay log", x.Addr)})
 }
 
 // donorOf is the server that sends the target what it lacks. A donor sends only what it has
@@ -125,5 +125,5 @@ func (p byGTID) handOver(from, to *assess.Server, left policy.Duration) {
 		p.add(setPrimaryReadOnly(p.Planner, left))
 	}
 	p.add(model.Step{Kind: model.CatchUp, Target: p.In.To, Until: until, Wait: left,
-		Reason: say.MustApplyAll(p.In.To, p.In.From)})
+		Reason: fmt.Sprintf("%s must apply all transactions from %s", p.In.To, p.In.From)})
 }

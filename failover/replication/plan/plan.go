@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -46,7 +46,7 @@ func Remaining(c *assess.Cluster) []model.Stage {
 		p.cancel()
 	case p.In.Kind == model.KindFailover || (p.hasFailed() && p.continuesAsFailover()):
 		if p.In.Regroups() {
-			why := say.ProxiesMustStop(p.In.From)
+			why := fmt.Sprintf("%s has failed, so all proxies must stop sending it writes", p.In.From)
 			p.add(model.Step{Kind: model.HoldWrites, Target: p.In.From, Reason: why})
 		}
 		p.replacesFailedPrimary = true
@@ -149,13 +149,14 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 	if isOpen && to.Unmet(plan) == nil && !p.FirstSeen.Unpromoted {
 		return
 	}
-	why := say.TakesOver(p.target, p.In.From)
+	why := fmt.Sprintf("%s takes over from %s", p.target, p.In.From)
 	if len(proxyWait) == 0 {
 		why += p.describeUnfenced()
 	}
 	if len(p.Snapshot.Proxies) == 0 && p.Policy.Durability == policy.SemiSync && !p.Primary.Fresh() &&
 		p.WhyMayCommit() != nil {
-		why += say.NoProxyToFence(p.In.From, p.WhyMayCommit())
+		why += fmt.Sprintf(". There is no proxy to block client access to %s. The old primary could still commit writes, because %s",
+			p.In.From, p.WhyMayCommit())
 	}
 	step := model.Step{Kind: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
 		EventsOf: p.In.From, Reason: why}
@@ -167,8 +168,9 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 // proxies; otherwise it is empty.
 func (p *Planner) describeUnfenced() string {
 	missing := p.unfencedProxies()
-	return say.SafeWithoutProxy.When(p.replacesFailedPrimary && len(missing) > 0 && !p.planned(model.FenceProxies, ""),
-		phrase.List(missing), p.In.From)
+	return phrase.When(p.replacesFailedPrimary && len(missing) > 0 && !p.planned(model.FenceProxies, ""),
+		". ProxySQL on %s has not confirmed that it stopped sending writes. The promotion is still safe, because %s has too few "+
+			"semi-sync replicas left to commit transactions", phrase.List(missing), p.In.From)
 }
 
 // followBeside moves replicas while the target is being opened, in a switchover with durability:
@@ -257,7 +259,7 @@ func (p *Planner) isDuplicate(s *assess.Server) bool {
 // time if the first commit would wait for one of them.
 func (p *Planner) commit() {
 	steps := []model.Step{{Kind: model.CommitRoute, Target: p.target,
-		Reason: say.ProxiesCanOpen(p.target, p.describeUnfenced())}}
+		Reason: fmt.Sprintf("all proxies can now send writes to %s%s", p.target, p.describeUnfenced())}}
 	if p.Policy.Durability == policy.SemiSync && !p.Server(p.target).HasEnoughAcknowledgers() {
 		steps = append(steps, markAwaited(p, p.repoints(false))...)
 	}
@@ -278,19 +280,19 @@ func (p *Planner) afterRoute() {
 	switch to := p.Server(p.In.To); {
 	case p.IsNewRouteCommitted() && p.IsDead(p.In.To):
 		p.add(model.Step{Kind: model.Conclude, Target: p.target,
-			Reason: say.NextFailoverChooses(cutShort(p.In))})
+			Reason: fmt.Sprintf("%s; the next failover will choose another primary", cutShort(p.In))})
 		return
 	case p.IsNewRouteCommitted() && !to.Fresh() && patient:
 		// Check first whether the new primary is alive, so that its death still counts as part of this
 		// recovery.
 		p.add(model.Step{Kind: model.CatchUp, Target: p.In.To, Wait: policy.Duration(time.Second),
-			OnlyWaits: true, Reason: say.MayBeDead(p.In.To, p.Reach(p.In.To).Describe())})
+			OnlyWaits: true, Reason: fmt.Sprintf("%s is unavailable (%s) and may be dead", p.In.To, p.Reach(p.In.To).Describe())})
 	}
 	if patient {
 		p.add(markAwaited(p, p.repoints(false))...)
 		p.add(p.repoints(true)...)
 	}
-	p.add(model.Step{Kind: model.Conclude, Target: p.target, Reason: say.RecoveryComplete})
+	p.add(model.Step{Kind: model.Conclude, Target: p.target, Reason: "the recovery is complete"})
 }
 
 // NewPrimaryDeath returns the error of a recovery whose new primary is already dead at its end;
@@ -303,7 +305,7 @@ func NewPrimaryDeath(c *assess.Cluster) string {
 }
 
 func cutShort(in *model.Intent) string {
-	return say.DiedDuringRecovery(in.To, in.Kind)
+	return fmt.Sprintf("%s died before the %s finished", in.To, in.Kind)
 }
 
 // repoints moves every replica that can follow the target and does not follow it yet. Other
@@ -410,7 +412,7 @@ func (p *Planner) movedTo(s *assess.Server) topology.Addr {
 func (p *Planner) repoint(a, source topology.Addr) model.Step {
 	return model.Step{
 		Kind: model.Repoint, Target: a, Source: source, SemiSync: p.ReplicaSemiSync(p.Server(a)), Optional: true,
-		Reason:         say.MustFollowNewPrimary(a),
+		Reason:         fmt.Sprintf("%s must replicate from the new primary", a),
 		ChannelOptions: model.ChannelOptions{Model: p.ModelFor(p.Server(a), source)},
 	}
 }
@@ -418,7 +420,7 @@ func (p *Planner) repoint(a, source topology.Addr) model.Step {
 // setOldPrimaryReadOnly sets the old primary read-only if it answers.
 func (p *Planner) setOldPrimaryReadOnly() model.Step {
 	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Optional: true,
-		Reason: say.StillWritable(p.In.From)}
+		Reason: fmt.Sprintf("%s is up and still writable", p.In.From)}
 }
 
 func (p *Planner) isOldPrimaryWritable() bool {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -23,9 +22,11 @@ func (p byPosition) locate(source topology.Addr, wait policy.Duration) {
 	if p.anchored() {
 		return
 	}
-	why := say.MustApplyForPosition(p.target)
+	why := fmt.Sprintf("%s must apply its relay log, so that Remora can record the binary log position at which the other "+
+		"replicas will start", p.target)
 	if source != "" {
-		why = say.MustCatchUpForPosition(p.target, source)
+		why = fmt.Sprintf("%s must apply all transactions from %s, so that Remora can record the binary log position at which the "+
+			"other replicas will start", p.target, source)
 	}
 	p.add(model.Step{Kind: model.Locate, Target: p.target, Source: source, Wait: wait, BlocksWrites: source == "",
 		Reason: why})
@@ -46,7 +47,7 @@ func (p byPosition) anchored() bool {
 // when it answers.
 func awaitFollowers(p *Planner) {
 	an, to := p.In.Anchor, p.Server(p.target)
-	why := say.TooFewFollowers(p.target, p.WaitCount(to))
+	why := fmt.Sprintf("%s would have too few replicas to acknowledge its writes; the policy requires %d", p.target, p.WaitCount(to))
 	waits := p.target
 	for _, s := range p.Servers {
 		src := s.PositionIn(p.In.From)
@@ -58,7 +59,7 @@ func awaitFollowers(p *Planner) {
 	}
 	if p.Server(p.In.From).Fresh() {
 		p.stages = nil
-		p.rollBack(say.AnswersAgain(why, p.In.From))
+		p.rollBack(fmt.Sprintf("%s; %s answers again", why, p.In.From))
 		return
 	}
 	step := model.Step{Kind: model.CatchUp, Target: waits, Wait: policy.Duration(time.Second), OnlyWaits: true,
@@ -118,7 +119,8 @@ func (p byPosition) awaitAnchor(s *assess.Server, at *assess.Position) (model.St
 	comes := receives && at.Applied.Compare(an.Source) == gtid.Behind && !s.IsDelayed() &&
 		!p.planned(model.CatchUp, s.Addr)
 	return model.Step{Kind: model.CatchUp, Target: s.Addr, Position: an.Source, Wait: joinWait, Optional: true,
-		Reason: say.FollowsAtPosition(s.Addr, p.target, an.Source, p.In.From)}, comes
+		Reason: fmt.Sprintf("%s can replicate from %s after reaching position %s in the binary log of %s",
+			s.Addr, p.target, an.Source, p.In.From)}, comes
 }
 
 func (p byPosition) goBack(s *assess.Server) (model.Step, bool) {

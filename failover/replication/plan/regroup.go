@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -97,13 +97,14 @@ func regroupOver(p *Planner) bool {
 func whyNotReady(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if !from.Fresh() || !to.Fresh() {
-		return say.NeedsBothReadings.Reason(p.In.From, p.In.To)
+		return reason.Newf("Remora needs the current status of both %s and %s", p.In.From, p.In.To)
 	}
 	if _, known := to.Lag(); !known {
-		return say.LagUnknown.Reason(p.In.To)
+		return reason.Newf("the lag of %s is unknown", p.In.To)
 	}
 	needed := max(to.ApplyTime().Longest, to.Disconnected())
-	return say.CatchUpTooLong.If(needed > p.Policy.Switchover.MaxLag.D(), p.In.To, phrase.Duration(needed),
+	return reason.If(needed > p.Policy.Switchover.MaxLag.D(),
+		"%s needs about %s to catch up, which exceeds switchover.max_lag (%s)", p.In.To, phrase.Duration(needed),
 		p.Policy.Switchover.MaxLag)
 }
 
@@ -112,9 +113,9 @@ func regroupFails(p *Planner) *reason.Reason {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	switch why := whyNotReady(p); {
 	case to.Fresh() && to.IsWritableOrTop():
-		return say.WritableTarget.Reason(p.In.To)
+		return reason.Newf("%s is writable, but it is not the primary", p.In.To)
 	case from.Fresh() && mayAcknowledge(p.Cluster) < requiredAcknowledgements(p.Cluster):
-		return say.TooFewLeft.Reason(p.In.From)
+		return reason.Newf("%s has too few semi-sync replicas left", p.In.From)
 	case regroupOver(p) && why != nil:
 		return why
 	}
@@ -126,9 +127,10 @@ func regroupFails(p *Planner) *reason.Reason {
 func gatherFollowers(p *Planner) {
 	unmoved, unready := replicasToMove(p), whyNotReady(p)
 	hold := model.Step{Kind: model.HoldWrites, Target: p.In.From,
-		Reason: say.EnoughFollowers(p.In.To, p.In.From)}
+		Reason: fmt.Sprintf("enough replicas now replicate from %s, so writes to %s can be paused", p.In.To, p.In.From)}
 	if len(unmoved) > 0 && regroupOver(p) {
-		hold.Reason = say.RegroupingTimedOut(topology.JoinAddrs(unmoved), p.In.To, p.In.From)
+		hold.Reason = fmt.Sprintf("Remora could not repoint %s to %s in time. It is pausing writes to %s anyway, "+
+			"and will retry the repointing during the promotion", topology.JoinAddrs(unmoved), p.In.To, p.In.From)
 		unmoved = nil
 	}
 	var stops, waits, moves []model.Step
@@ -149,23 +151,24 @@ func gatherFollowers(p *Planner) {
 func moveSteps(p *Planner, a topology.Addr) (stop, wait, move []model.Step) {
 	r, to := p.Server(a), p.Server(p.In.To)
 	if !r.Fresh() || !to.Fresh() {
-		return nil, []model.Step{waitStep(p, say.NeedsBothReadings(a, p.In.To))}, nil
+		return nil, []model.Step{waitStep(p, fmt.Sprintf("Remora needs the current status of both %s and %s", a, p.In.To))}, nil
 	}
 	step := p.repoint(a, p.In.To)
-	step.Reason = say.WillAcknowledge(a, p.In.To)
+	step.Reason = fmt.Sprintf("%s will be a semi-sync replica of %s", a, p.In.To)
 	move = []model.Step{step}
 	old, src := r.ChannelTo(p.In.From), r.ChannelTo(p.In.To)
 	switch {
 	case src != nil && src.IsIdle():
 		return nil, nil, move // it has the new source, but replication did not start
 	case src != nil:
-		return nil, []model.Step{waitStep(p, say.NotReceivingYet(a, p.In.To))}, nil
+		return nil, []model.Step{waitStep(p, fmt.Sprintf("%s is not receiving events from %s yet", a, p.In.To))}, nil
 	case old == nil || r.IsLeftAlone() || hasFailed(old):
-		return nil, []model.Step{waitStep(p, say.ChangedSinceSelected(a))}, nil
+		return nil, []model.Step{waitStep(p, fmt.Sprintf(
+			"the replication status of %s changed after Remora selected it for repointing", a))}, nil
 	case old.IO != topology.ThreadNo || p.HasPendingStatement(r):
 		stop = []model.Step{{
 			Kind: model.StopReceiving, Target: a, Source: old.Addr, Optional: true,
-			Reason: say.WillFollowTarget(a, p.In.To, p.In.From),
+			Reason: fmt.Sprintf("%s will replicate from %s and stop acknowledging writes from %s", a, p.In.To, p.In.From),
 		}}
 	}
 	return stop, levelReplicas(r, to), move
@@ -184,7 +187,8 @@ func levelReplicas(r, to *assess.Server) []model.Step {
 	}
 	return []model.Step{{
 		Kind: model.CatchUp, Target: behind, Until: all.Set(), Wait: policy.Duration(time.Second), Optional: true,
-		Reason: say.MustLevelFirst(r.Addr, to.Addr),
+		Reason: fmt.Sprintf("before %s can be repointed, the transactions that it has received must be applied on both %s and %s",
+			r.Addr, r.Addr, to.Addr),
 	}}
 }
 

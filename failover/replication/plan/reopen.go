@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -69,7 +68,7 @@ func (p *Planner) whyReversed() string {
 	if p.In.CancelledBy != "" {
 		return fmt.Sprintf("the %s %s", p.In.Kind, p.In.DescribeState())
 	}
-	return say.ReturnedComplete(p.In.From, p.In.To)
+	return fmt.Sprintf("%s returned with all transactions before %s could be promoted", p.In.From, p.In.To)
 }
 
 // reopenOldPrimary restores the receivers, then semi-sync and writes, and then the route.
@@ -100,7 +99,7 @@ func (p *Planner) reopenOldPrimary() {
 	case len(starts) > 0 && p.age() < attemptWait.D():
 		p.add(starts...)
 	case open.SemiSync != nil && len(p.Acknowledgers(p.In.From)) < p.WaitCount(from):
-		p.delayReopening(say.TooFewConnected(p.In.From))
+		p.delayReopening(fmt.Sprintf("too few semi-sync replicas are connected to %s", p.In.From))
 		return
 	}
 	p.add(open)
@@ -155,7 +154,7 @@ func (p *Planner) cancel() {
 		p.rollBack(why)
 	case p.isOldPrimaryWritable():
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
-			Reason: say.ClosedForComparison(p.In.From)})
+			Reason: fmt.Sprintf("%s must not accept writes while Remora compares it with its replicas", p.In.From)})
 	case no != nil:
 		p.endLeavingReadOnly(no.Message)
 	default:
@@ -169,14 +168,14 @@ func (p *Planner) cancel() {
 func (p *Planner) whyCancelWaits() *reason.Reason {
 	isAway := p.IsDead(p.In.From) || (p.In.Kind == model.KindFailover && !p.Primary.Fresh())
 	if isAway && !p.In.Regroups() {
-		return say.BlockedUntilReturn.Reason(p.In.From)
+		return reason.Newf("writes stay blocked until %s returns, or until you continue the failover", p.In.From)
 	}
 	if !isTargetKnown(p) && !p.In.Regroups() {
-		return say.BlockedUntilTargetKnown.Reason(p.In.To)
+		return reason.Newf("writes stay blocked until Remora can read %s, or knows that it is down", p.In.To)
 	}
 	mayBeDetached := p.isTargetDetached() || !p.Server(p.In.To).Fresh()
 	if lost := p.HasLostData(); lost.Answer == assess.Yes && mayBeDetached {
-		return say.SoWritesStayBlocked.Reason(lost.Message)
+		return reason.Newf("%s, so writes stay blocked", lost.Message)
 	}
 	return nil
 }
@@ -184,7 +183,7 @@ func (p *Planner) whyCancelWaits() *reason.Reason {
 // endLeavingReadOnly ends a cancelled failover without making any server writable.
 func (p *Planner) endLeavingReadOnly(obstacle string) {
 	end := model.Step{Kind: model.RollBack, Target: p.In.From,
-		Reason: say.ReversedButReadOnly(p.whyReversed(), p.In.From, obstacle)}
+		Reason: fmt.Sprintf("%s. %s stays read-only, because %s", p.whyReversed(), p.In.From, obstacle)}
 	p.add(append([]model.Step{end}, p.restoreReceivers()...)...)
 }
 
@@ -196,11 +195,12 @@ func DescribeCancel(c *assess.Cluster) (effect string, ends bool) {
 	case stays != nil:
 		return stays.String(), false
 	case p.In.Kind == model.KindSwitchover:
-		return say.RollsBack(p.In.From), true
+		return fmt.Sprintf("Remora rolls back to %s", p.In.From), true
 	case p.isOldPrimaryWritable() && p.failureOf(p.setOldPrimaryReadOnly()) != "":
-		return say.BlockedUntilReadOnly(p.In.From, p.failureOf(p.setOldPrimaryReadOnly())), false
+		return fmt.Sprintf("writes stay blocked while Remora cannot set %s read-only: %s",
+			p.In.From, p.failureOf(p.setOldPrimaryReadOnly())), false
 	case no != nil:
-		return say.StaysReadOnly(p.In.From, no.Message), true
+		return fmt.Sprintf("%s stays read-only, because %s", p.In.From, no.Message), true
 	}
-	return say.ReturnsAfterTestWrite(p.In.From), true
+	return fmt.Sprintf("writes return to %s if it commits a test write", p.In.From), true
 }

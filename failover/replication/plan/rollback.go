@@ -1,8 +1,9 @@
 package plan
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -28,7 +29,7 @@ func followAgain(p *Planner, from, to *assess.Server) []model.Step {
 	if !ok {
 		return nil
 	}
-	back.Reason = say.FollowsAgain(p.In.To, p.In.From)
+	back.Reason = fmt.Sprintf("%s follows %s again", p.In.To, p.In.From)
 	return []model.Step{back}
 }
 
@@ -61,7 +62,7 @@ func ReceiveAgain(p *Planner) []model.Step {
 			continue
 		}
 		if step, ok := p.by.goBack(s); ok {
-			step.Reason = say.ReceivesAgain(s.Addr, p.In.From)
+			step.Reason = fmt.Sprintf("%s receives from %s again", s.Addr, p.In.From)
 			steps = append(steps, step)
 		}
 	}
@@ -78,7 +79,7 @@ func reopen(p *Planner, why string) string {
 		cause = guard.RestartRollback
 	}
 	open, no := guard.MakeWritable(p.Cluster, cause,
-		say.MustReopen(p.In.From, why))
+		fmt.Sprintf("%s must be writable again. Reason for the rollback: %s", p.In.From, why))
 	open.Events = &topology.Events{}
 	var lacks *reason.Reason
 	if p.HasReturned() && !from.StillLost().Empty() {
@@ -88,14 +89,15 @@ func reopen(p *Planner, why string) string {
 	case !from.Fresh() && p.In.Regroups():
 		return why // it was not closed
 	case !from.Fresh():
-		wait := waitStep(p, say.MustReadBeforeReopening(p.In.From, p.WhyUnreadable(p.In.From), why))
+		wait := waitStep(p, fmt.Sprintf("%s is unavailable (%s), and Remora must read it before it accepts writes again. "+
+			"Reason for the rollback: %s", p.In.From, p.WhyUnreadable(p.In.From), why))
 		wait.EndsWithFailover = p.IsDead(p.In.From)
 		p.add(wait)
 	case no != nil:
-		return say.ReadOnlyAfterRestart(why, p.In.From, no.Message)
+		return fmt.Sprintf("%s. %s stays read-only after its restart, because %s", why, p.In.From, no.Message)
 	case lacks != nil && !p.In.Regroups():
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.From,
-			Reason: say.LostAndStaysClosed(p.In.From, lacks)})
+			Reason: fmt.Sprintf("%s has lost transactions and must not accept writes, because %s", p.In.From, lacks)})
 		return why
 	case from.IsWritableOrTop() && (from.Unmet(open.SemiSync) == nil || !isWithinRetryWindow(p)):
 		return why
@@ -118,16 +120,16 @@ func (p *Planner) rollBack(why string) {
 	from, to := p.Server(p.In.From), p.Server(p.In.To)
 	if to != nil && to.Reach != topology.Down && (!to.Fresh() || to.IsWritableOrTop()) {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.In.To,
-			Reason: say.TargetMustClose(p.In.To, why)})
+			Reason: fmt.Sprintf("%s must not accept writes. Reason for the rollback: %s", p.In.To, why)})
 	}
 	if movedUnder(p, from, to) {
 		p.add(model.Step{Kind: model.Detach, Target: p.In.From,
-			Reason: say.MustLeaveTarget(p.In.From, p.In.To, why)})
+			Reason: fmt.Sprintf("%s must stop replicating from %s. Reason for the rollback: %s", p.In.From, p.In.To, why)})
 	}
 	if !from.Fresh() && !p.IsDead(p.In.From) && !p.In.Regroups() && !isWithinRetryWindow(p) {
 		// It may still serve clients. Repairs do the rest when it can be read.
 		p.add(model.Step{Kind: model.RollBack, Target: p.In.From,
-			Reason: say.MayStillBeReadOnly(why, p.In.From)})
+			Reason: fmt.Sprintf("%s. Remora cannot read %s, which may still be read-only", why, p.In.From)})
 		return
 	}
 	why = reopen(p, why)

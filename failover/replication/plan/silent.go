@@ -2,11 +2,11 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -29,17 +29,20 @@ func (p *Planner) fenceSilentProxies() {
 		return
 	}
 	wait := model.Step{Kind: model.FenceProxies, Mode: topology.Fenced,
-		Reason: say.SilentProxyHasLease(p.DescribeSilence(nodes), p.In.From, p.LeaseTime)}
-	why := say.SilentProxyNeedsMajority(p.DescribeSilence(nodes), p.In.From)
+		Reason: fmt.Sprintf("%s, so ProxySQL there may send writes to %s for another %s", p.DescribeSilence(nodes), p.In.From,
+			p.LeaseTime)}
+	why := fmt.Sprintf("%s. ProxySQL there stops sending writes to %s only after half of the servers have left it",
+		p.DescribeSilence(nodes), p.In.From)
 	moves, obstacle := p.preventMajority()
 	if obstacle != nil {
-		wait.OnlyWaits, wait.Reason = true, say.StopProxyAndConfirm(obstacle, phrase.List(nodes), confirmFencedCommand(p.Cluster))
+		wait.OnlyWaits, wait.Reason = true, fmt.Sprintf("%s. Stop ProxySQL on %s, then run `%s`",
+			obstacle, phrase.List(nodes), confirmFencedCommand(p.Cluster))
 		p.add(wait)
 		return
 	}
 	if hasSource && to.IsWritableOrTop() {
 		p.add(model.Step{Kind: model.SetReadOnly, Target: p.target,
-			Reason: say.ClosedUntilPromoted(p.target)})
+			Reason: fmt.Sprintf("%s must not accept writes before it is promoted", p.target)})
 	}
 	if hasSource {
 		p.add(model.Step{Kind: model.Detach, Target: p.target, BlocksWrites: true, Reason: why})
@@ -104,7 +107,8 @@ func (p *Planner) repointOrDetach(s *assess.Server) (model.Step, bool) {
 	}
 	step, may := p.by.follow(s)
 	if !may {
-		step = model.Step{Kind: model.Detach, Target: s.Addr, Reason: say.MustNotReturn(s.Addr, p.target, p.In.From)}
+		step = model.Step{Kind: model.Detach, Target: s.Addr, Reason: fmt.Sprintf("%s cannot follow %s, and must not return to %s",
+			s.Addr, p.target, p.In.From)}
 		_, no := p.check(step)
 		may = no == nil && !s.Record.Held.Any()
 	}
@@ -116,6 +120,6 @@ func (p *Planner) repointOrDetach(s *assess.Server) (model.Step, bool) {
 // may keep the old route are stopped; empty if there are none.
 func confirmFencedCommand(c *assess.Cluster) string {
 	return strings.Join(xslices.Map(c.ProxiesKeepingRoute(), func(node string) string {
-		return say.ConfirmFencedCommand(node)
+		return fmt.Sprintf("remora node confirm-fenced %s", node)
 	}), " && ")
 }

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -56,9 +56,9 @@ func whyRollBack(p *Planner) *reason.Reason {
 		return reason.New(v.Message)
 	}
 	if !p.In.Deadline.IsZero() && !p.Snapshot.TakenAt.Before(p.SwitchoverDeadline()) {
-		why := say.NotDoneWithin(phrase.Duration(p.In.Deadline.Sub(p.In.At)))
+		why := fmt.Sprintf("not done within %s", phrase.Duration(p.In.Deadline.Sub(p.In.At)))
 		if held := promotion.FailoverGuards(p.Cluster); p.IsDead(p.In.From) && len(held) > 0 {
-			why += say.DiedAnd(p.In.From, held[0])
+			why += fmt.Sprintf("; %s died, and %s", p.In.From, held[0])
 		}
 		return reason.New(why)
 	}
@@ -70,11 +70,12 @@ func whyRollBack(p *Planner) *reason.Reason {
 	}
 	switch silent := silentSidecars(p); {
 	case len(silent) > 0 && p.isOldPrimaryWritable() && !p.In.Waived.Has(model.RuleProxies):
-		return say.CannotPauseProxy.Reason(phrase.List(silent), p.In.From)
+		return reason.Newf("Remora cannot pause writes in ProxySQL on %s, because its sidecar's lease has expired. "+
+			"Writes through that ProxySQL would fail once %s is read-only", phrase.List(silent), p.In.From)
 	case to == nil:
-		return say.NotPartOfCluster.Reason(p.In.To)
+		return reason.Newf("%s is not part of the cluster", p.In.To)
 	case to.Reach == topology.Down:
-		return say.NoLongerReachable.Reason(p.In.To)
+		return reason.Newf("%s is no longer reachable", p.In.To)
 	case !to.Fresh():
 		return nil // it may return before the deadline
 	}
@@ -103,7 +104,7 @@ func silentSidecars(p *Planner) []string {
 func pauseWrites(p *Planner) {
 	if missing := p.unfencedProxies(); len(missing) > 0 {
 		p.add(model.Step{Kind: model.FenceProxies, Mode: topology.Paused,
-			Reason: say.ProxiesMustStopFirst(phrase.List(missing), p.In.From)})
+			Reason: fmt.Sprintf("ProxySQL on %s must first stop sending writes to %s", phrase.List(missing), p.In.From)})
 	}
 }
 
@@ -114,7 +115,7 @@ func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
 	mayStillSend := func(x topology.Proxy) bool { return !x.IsWriterIdle || x.Epoch < p.In.Epoch }
 	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Wait: wait, GracePeriod: policy.Duration(drain),
 		ProxiesAreIdle: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
-		Reason:         say.MustStopWrites(p.In.From)}
+		Reason:         fmt.Sprintf("%s must stop accepting writes", p.In.From)}
 }
 
 // handOver closes the old primary and lets the target receive its last transaction.
@@ -135,7 +136,7 @@ func startReceiver(p *Planner, to *assess.Server, wait policy.Duration) {
 		return
 	}
 	p.add(model.Step{Kind: model.StartReplica, Target: to.Addr, Source: src.Addr, Wait: wait,
-		Reason: say.MustStartReceiver(to.Addr, p.In.From)})
+		Reason: fmt.Sprintf("%s must start its IO thread to receive all transactions from %s", to.Addr, p.In.From)})
 }
 
 // SwitchoverTimeout returns how long a switchover may pause writes.
@@ -190,5 +191,5 @@ func (p *Planner) lostByPromotion() *reason.Reason {
 	if !canGoBack || !to.Fresh() || to.HasApplied(from.Executed) {
 		return nil
 	}
-	return say.OpenedTooEarly.Reason(p.In.To, p.In.From)
+	return reason.Newf("%s was made writable without the last transactions of %s", p.In.To, p.In.From)
 }

@@ -1,11 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -98,14 +98,14 @@ func (p *Planner) mayRelax(s *assess.Server) bool {
 
 func relaxStep(s *assess.Server) model.Step {
 	return model.Step{Kind: model.RelaxSyncing, Target: s.Addr,
-		Reason: say.RelaxForWrites(s.Addr)}
+		Reason: fmt.Sprintf("writes wait for %s, which applies faster without syncing", s.Addr)}
 }
 
 // restoreSyncing adds that step at a stage. After a failure it is left to a repair, unless the
 // server is about to accept writes.
 func (p *Planner) restoreSyncing(s *assess.Server, at int) {
 	step := model.Step{Kind: model.RestoreSyncing, Target: s.Addr,
-		Reason: say.MustSync(s.Addr)}
+		Reason: fmt.Sprintf("%s must have all its transactions on disk", s.Addr)}
 	isOpened := p.planned(model.Promote, s.Addr) || p.planned(model.SetWritable, s.Addr)
 	if !isOpened {
 		step.Wait = policy.Duration(model.RelaxSyncing.Info().Limit)

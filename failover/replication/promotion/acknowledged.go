@@ -1,10 +1,11 @@
 package promotion
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -13,9 +14,10 @@ import (
 // remedyForUnavailable describes what ends a refusal that another server causes.
 func remedyForUnavailable(q Criteria) string {
 	if q.Open {
-		return say.StartOrIgnoreServers
+		return "start each unavailable server. To accept the loss of a server's transactions instead, set `ignore: true` for that " +
+			"server in `policy.servers`"
 	}
-	return say.StartUnavailableServer
+	return "start the unavailable server"
 }
 
 // refuseLoss guarantees durability: semi_sync, which means that no acknowledged transaction is
@@ -36,18 +38,19 @@ func (ch *Choice) refuseLoss() {
 		return
 	}
 	refuse := func(sentence, change string) {
-		ch.Refusals = append(ch.Refusals, *refuse.AcknowledgedLoss(ch.Best.Addr, sentence, change))
+		ch.Refusals = append(ch.Refusals, *model.RefuseServer(ch.Best.Addr, "durability", "%s", sentence).
+			Advising("%s", change).Waivable())
 	}
 	lost := ch.lost
 	if !ch.TrustsHistories() {
 		lost = nil // reported, but no reason for a refusal
 	}
-	start := say.StartPrimary(ch.PrimaryAddr)
+	start := fmt.Sprintf("start primary %s", ch.PrimaryAddr)
 	if holder, _ := ch.LostByPrimary(); holder != nil {
-		start = say.RestoreFromBackup(ch.PrimaryAddr)
+		start = fmt.Sprintf("restore the lost transactions on primary %s from a backup", ch.PrimaryAddr)
 	}
 	if ch.Request.Open {
-		start += say.OrIgnorePrimary
+		start += ". To accept the loss of its transactions instead, set `ignore: true` for the server in `policy.servers`"
 	}
 	change := remedyForUnavailable(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
@@ -55,18 +58,19 @@ func (ch *Choice) refuseLoss() {
 	}
 	command := ""
 	if ch.held != "" && ch.Unread == "" {
-		command = say.FailoverToCommand(ch.Snapshot.Cluster, ch.held.ShellWord())
-		change = say.ApplyHeldRelayLog(ch.held, command)
+		command = fmt.Sprintf("remora failover %s --to %s", ch.Snapshot.Cluster, ch.held.ShellWord())
+		change = fmt.Sprintf("the SQL thread on %s was stopped manually. If you need its present data, copy them first. "+
+			"Then run `%s`, which applies its relay log", ch.held, command)
 	}
 	for _, sentence := range lost {
-		refuse(say.MayLoseAcknowledged(sentence), change)
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s", sentence), change)
 		ch.Refusals[len(ch.Refusals)-1].Command = command
 	}
 	if words := ch.DescribeLacking(ch.Best.Server, ch.final()); words != nil && !ch.Request.Open {
-		refuse(say.MayLoseAcknowledged(words.String()), start)
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s", words.String()), start)
 	}
 	if words := ch.MayHaveReleasedCommits(); words != nil && ch.isFirstCheck() {
-		refuse(say.MayLoseAcknowledged(words.String()), start)
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s", words.String()), start)
 	}
 	ch.refuseUnsure(refuse, start)
 }
@@ -96,17 +100,22 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	}
 	if len(v.Unread) > 0 {
 		ch.Unread = v.Unread[0]
-		refuse(say.AcknowledgersUnread(topology.JoinAddrs(v.Unread), len(v.Known), v.All, v.Needed), remedyForUnavailable(ch.Request))
+		refuse(fmt.Sprintf("%s cannot be read and may have the only copy of some acknowledged transactions. "+
+			"Remora can read %d of %d semi-sync replicas, but needs %d", topology.JoinAddrs(v.Unread), len(v.Known), v.All, v.Needed),
+			remedyForUnavailable(ch.Request))
 	}
 	if len(v.Unapplied) > 0 {
 		ch.Unread = v.Unapplied[0]
-		refuse(say.RelayLogUnknownWithoutGTID(topology.JoinAddrs(v.Unapplied)),
-			say.AwaitOrStartApplier)
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: the relay log on %s has not been fully applied. "+
+			"Without GTID positioning, Remora cannot tell which transactions the log contains", topology.JoinAddrs(v.Unapplied)),
+			"wait for the relay log to be applied, and start the SQL thread if it is stopped")
 	}
 	if len(v.Restarted) > 0 {
 		ch.Unread = ch.PrimaryAddr
-		refuse(say.AcknowledgersRestarted(topology.JoinAddrs(v.Restarted), ch.PrimaryAddr, ch.LastSeen(ch.Primary),
-			len(v.Known), v.All, v.Needed), start)
+		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s may have restarted, which can discard the relay log, "+
+			"and primary %s (%s) cannot show that nothing is missing. Not counting restarted replicas, Remora can reach %d of %d "+
+			"semi-sync replicas, but needs %d", topology.JoinAddrs(v.Restarted), ch.PrimaryAddr, ch.LastSeen(ch.Primary), len(v.Known),
+			v.All, v.Needed), start)
 	}
 }
 
@@ -133,7 +142,8 @@ func (ch *Choice) awaitMore() {
 			continue
 		}
 		ch.Wait = true
-		ch.Refusals = append(ch.Refusals, *refuse.AwaitingNewerServer(s.Addr, ch.Best.Addr, rest.Amount(), ch.Ago(s.ReadAt),
-			rest, phrase.Duration(left)))
+		ch.Refusals = append(ch.Refusals, *model.RefuseServer(s.Addr, "known_loss", "%s has just started and is missing %s that %s "+
+			"had when last seen (%s): %s. Remora will wait up to %s more for %s to come back", ch.Best.Addr, rest.Amount(), s.Addr,
+			ch.Ago(s.ReadAt), rest, phrase.Duration(left), s.Addr).Advising("start %s, or wait", s.Addr).Waivable())
 	}
 }

@@ -1,11 +1,11 @@
 package promotion
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -165,16 +165,16 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	if s.Request.Kind != model.KindSwitchover {
 		switch {
 		case x.donor != nil:
-			c.Rank = append(c.Rank, say.WillFetch(x.donor.Addr))
+			c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
 		case x.serversAhead == 0:
-			c.Rank = append(c.Rank, say.HasReceivedMost)
+			c.Rank = append(c.Rank, "no other server has received more transactions")
 		default:
-			c.Rank = append(c.Rank, say.OthersReceivedMore(phrase.Count(x.serversAhead, "server")))
+			c.Rank = append(c.Rank, fmt.Sprintf("%s received more", phrase.Count(x.serversAhead, "server")))
 		}
 	}
-	c.Rank = append(c.Rank, say.PromotionRule(x.rule.Promotion))
+	c.Rank = append(c.Rank, fmt.Sprintf("promotion rule %s", x.rule.Promotion))
 	if x.rule.DataCenter != "" {
-		words := say.DataCenter(x.rule.DataCenter)
+		words := fmt.Sprintf("data center %s", x.rule.DataCenter)
 		if s.Policy.Server(s.PrimaryAddr).DataCenter == x.rule.DataCenter {
 			words += ", the primary's"
 		}
@@ -182,10 +182,10 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	}
 	c.Rank = append(c.Rank, "version "+x.Version)
 	if x.lacks != "" {
-		c.Rank = append(c.Rank, say.LacksDatabase(phrase.Quote(x.lacks)))
+		c.Rank = append(c.Rank, fmt.Sprintf("lacks database %s", phrase.Quote(x.lacks)))
 	}
 	if len(x.lost) > 0 {
-		c.Rank = append(c.Rank, say.WouldLoseReplicas(topology.JoinAddrs(x.lost)))
+		c.Rank = append(c.Rank, fmt.Sprintf("%s would not be able to replicate from this candidate", topology.JoinAddrs(x.lost)))
 	}
 	if x.lagKnown {
 		c.Rank = append(c.Rank, "lag "+phrase.Duration(x.lag))
@@ -193,7 +193,7 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 		c.Rank = append(c.Rank, "lag unknown")
 	}
 	if x.Backlog() > 0 {
-		c.Rank = append(c.Rank, say.StillToApply(x.Backlog(), say.InAbout.When(x.applyTime.IsMeasured,
+		c.Rank = append(c.Rank, fmt.Sprintf("%d still to apply%s", x.Backlog(), phrase.When(x.applyTime.IsMeasured, ", in about %s",
 			phrase.Duration(x.applyTime.Longest))))
 	}
 	return c

@@ -2,11 +2,10 @@ package promotion
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -142,7 +141,9 @@ func (ch *Choice) refuseDivergent(sources []*Candidate) {
 	for n, a := range sources {
 		for _, b := range sources[n+1:] {
 			if a.Counted.Compare(b.Counted) == gtid.Divergent {
-				ch.Refusals = append(ch.Refusals, *refuse.Divergent(a.Addr, divergence(a, b)))
+				ch.Refusals = append(ch.Refusals, *model.RefuseServer(a.Addr, "divergent", "%s", divergence(a, b)).
+					Advising("run `remora failover`, and choose the new primary with --to. Transactions that exist only on the server that " +
+						"you do not choose will be lost").Waivable())
 			}
 		}
 	}
@@ -155,7 +156,8 @@ func divergence(a, b *Candidate) string {
 		}
 		return x.Counted // positions in different logs cannot be subtracted
 	}
-	return say.Diverged(a.Addr, b.Addr, only(a, b), only(b, a))
+	return fmt.Sprintf("%s and %s have diverged: only %s has %s, and only %s has %s", a.Addr, b.Addr, a.Addr, only(a, b), b.Addr,
+		only(b, a))
 }
 
 // refuseNoCandidate refuses because no candidate is fit, with the reasons.
@@ -165,24 +167,26 @@ func (ch *Choice) refuseNoCandidate() {
 			ch.Refusals = append(ch.Refusals, x.Refusals...)
 			return
 		}
-		sentence := say.NotInCluster(target, ch.Snapshot.Cluster)
+		sentence := fmt.Sprintf("%s is not a server of cluster %s", target, ch.Snapshot.Cluster)
 		switch {
 		case target == ch.PrimaryAddr:
-			sentence = say.AlreadyPrimary(target)
+			sentence = fmt.Sprintf("%s is already the primary", target)
 		case ch.Policy.Server(target).Ignore:
-			sentence = say.Ignored(target)
+			sentence = fmt.Sprintf("%s is excluded, because a rule in `policy.servers` sets `ignore: true`", target)
 		}
-		ch.Refusals = append(ch.Refusals, *refuse.InvalidTarget(target, sentence))
+		ch.Refusals = append(ch.Refusals, *model.RefuseServer(target, "target", "%s", sentence).
+			Advising("choose one of the primary's replicas"))
 		return
 	}
-	change := say.StartReplica
+	change := "start a replica, or make sure that the sidecars can connect to one"
 	if len(ch.All) > 0 {
-		change = say.FixOneServer
+		change = "fix the listed problems on at least one server"
 	}
 	if ch.Wait {
-		change += say.WillCheckAgain
+		change += "; Remora will check again while the replicas catch up"
 	}
-	ch.Refusals = append(ch.Refusals, *refuse.NoCandidate(ch.Snapshot.Cluster, change))
+	ch.Refusals = append(ch.Refusals, *model.Refuse("no_candidate", "no server in cluster %s can be promoted",
+		ch.Snapshot.Cluster).Advising("%s", change))
 	for _, x := range ch.All {
 		ch.Refusals = append(ch.Refusals, x.Refusals...)
 	}

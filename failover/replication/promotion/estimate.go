@@ -2,10 +2,10 @@ package promotion
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -83,10 +83,10 @@ func (x *Candidate) describeBacklog() string {
 	case !t.IsMeasured:
 		return ""
 	case x.Unapplied() == 0:
-		return say.MustFirstApplyLog(x.Addr)
+		return fmt.Sprintf("%s must first apply its relay log", x.Addr)
 	}
-	return say.MustFirstApply(x.Addr, phrase.Count(x.Unapplied(), "transaction"),
-		say.SomeAreLarge.When(t.Longest > 2*t.Usual+time.Second))
+	return fmt.Sprintf("%s must first apply %s%s", x.Addr, phrase.Count(x.Unapplied(), "transaction"),
+		phrase.When(t.Longest > 2*t.Usual+time.Second, ", and some of them are large"))
 }
 
 // shortestRoundTrip is that from the nearest sidecar to the candidate.

@@ -2,10 +2,10 @@ package promotion
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -56,7 +56,8 @@ var costOf = map[string]cost{
 func DescribeOverridden(cluster string, promoted topology.Addr, list []model.Refusal) {
 	catalogue.CompleteRefusals(cluster, list)
 	for n, r := range list {
-		list[n].Effect = catalogue.WithNames(cmp.Or(catalogue.OfRule(r.Rule).Effect, say.TakesAllWrites), cluster, promoted)
+		list[n].Effect = catalogue.WithNames(cmp.Or(catalogue.OfRule(r.Rule).Effect,
+			"SERVER takes all writes, and the other servers replicate them"), cluster, promoted)
 	}
 }
 
@@ -98,7 +99,8 @@ func nameErrant(s *selection, x *Candidate) string {
 	if !s.Request.Force || s.isNamed(x) {
 		return ""
 	}
-	return say.NameErrantServer(catalogue.OfRule(model.RuleErrant).Effect)
+	return fmt.Sprintf("choose another server, or name this one with `--to SERVER`. In that case, %s",
+		catalogue.OfRule(model.RuleErrant).Effect)
 }
 
 // liftRefusals moves the refusals that a forced request overrides to Overridden. Between diverged

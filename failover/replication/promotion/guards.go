@@ -1,9 +1,9 @@
 package promotion
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -21,11 +21,16 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 		list = append(list, *r)
 	}
 	if c.Policy.Failover != policy.Automatic {
-		list = append(list, *refuse.ManualFailover(c.PrimaryAddr, c.Snapshot.Cluster, c.Policy.Failover))
+		list = append(list, *model.RefuseServer(c.PrimaryAddr, "manual",
+			"automatic failover is off for cluster %s, because the policy sets `failover: %s`", c.Snapshot.Cluster, c.Policy.Failover).
+			Advising("if the primary is dead, run `remora failover %s`. To enable automatic failover, set `failover: automatic` "+
+				"in the policy", c.Snapshot.Cluster).Waivable())
 	}
 	if words := c.DescribeDowntime(c.PrimaryAddr); words != nil {
-		list = append(list, *refuse.PrimaryInDowntime(c.PrimaryAddr, words.String(),
-			c.Snapshot.Cluster).Proposing(advice.EndDowntime.On(c.PrimaryAddr)))
+		list = append(list, *model.RefuseServer(c.PrimaryAddr, "primary_downtime", "primary %s", words.String()).
+			Advising("run `remora server undrain --downtime-only %s %s` to end the downtime, or run `remora failover %s` to "+
+				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr.ShellWord(), c.Snapshot.Cluster).Waivable().
+			Proposing(advice.EndDowntime.On(c.PrimaryAddr)))
 	}
 	if holder, _ := c.LostByPrimary(); holder != nil {
 		list = append(list, c.RefuseUnread()...)
@@ -58,20 +63,22 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 		return nil
 	}
 	ended := c.LastRecoveryEnd()
-	began, why := ended, say.NextCouldLose(last.Intent.ID, c.Ago(ended))
+	began, why := ended, fmt.Sprintf("failover %s ended %s, and the next one could lose transactions", last.Intent.ID, c.Ago(ended))
 	if c.Guarantee(nil).Holds {
 		if c.ChainStart.IsZero() {
 			return nil
 		}
 		began = ended.Add(-max(0, last.EndedAt.Sub(c.ChainStart)))
-		why = say.ChainOfFailovers(model.FailoversPerPeriod, c.Ago(began))
+		why = fmt.Sprintf("the first of the last %d failovers ended %s", model.FailoversPerPeriod, c.Ago(began))
 	}
 	until := began.Add(c.Policy.AntiFlap.D())
 	if !until.After(c.Snapshot.TakenAt) {
 		return nil
 	}
-	return refuse.AntiFlap(c.PrimaryAddr, why, until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap,
-		c.Snapshot.Cluster).Proposing(advice.Acknowledge.Now())
+	return model.RefuseServer(c.PrimaryAddr, "anti_flap", "%s, so automatic failover is blocked until %s (anti_flap is %s)",
+		why, until.UTC().Format("15:04:05 UTC"), c.Policy.AntiFlap).
+		Advising("run `remora recovery ack %s` to allow a failover now", c.Snapshot.Cluster).Waivable().
+		Proposing(advice.Acknowledge.Now())
 }
 
 // refuseUnfenced refuses to replace a primary that still answers while a proxy cannot be fenced.
@@ -83,7 +90,8 @@ func refuseUnfenced(c *assess.Cluster) []model.Refusal {
 	var list []model.Refusal
 	for _, p := range c.Snapshot.Proxies {
 		if p.Hung && !p.RoutesNothing() {
-			list = append(list, *refuse.ProxyHung(p.Node).Proposing(advice.RestartProxy.At(p.Node)))
+			list = append(list, *model.Refuse("proxies", "ProxySQL on %s is not responding", p.Node).
+				Advising("restart ProxySQL on %s", p.Node).Proposing(advice.RestartProxy.At(p.Node)))
 		}
 	}
 	return list
@@ -99,6 +107,8 @@ func stoppedByHook(c *assess.Cluster) *model.Refusal {
 	if !until.After(c.Snapshot.TakenAt) {
 		return nil
 	}
-	return refuse.StoppedByHook(c.PrimaryAddr, last.Intent.ID, c.Ago(last.EndedAt), last.Error,
-		phrase.Duration(until.Sub(c.Snapshot.TakenAt)))
+	return model.RefuseServer(c.PrimaryAddr, "hook", "failover %s was stopped %s: %s", last.Intent.ID, c.Ago(last.EndedAt),
+		last.Error).
+		Advising("Remora will retry in %s. To see the hook's output, run `remora recovery show %s`. "+
+			"A forced failover ignores the hook's result", phrase.Duration(until.Sub(c.Snapshot.TakenAt)), last.Intent.ID).Waivable()
 }

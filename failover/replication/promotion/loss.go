@@ -1,10 +1,10 @@
 package promotion
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
@@ -24,14 +24,16 @@ func (ch *Choice) wouldLose() {
 			continue
 		}
 		if gone := ch.final().Missing(x.Discarded()); !gone.Empty() {
-			ch.lost = append(ch.lost, say.WillMissDiscarded(ch.Best.Addr, gone.Amount(), x.Addr, gone))
+			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s received and later lost: %s",
+				ch.Best.Addr, gone.Amount(), x.Addr, gone))
 			ch.Missing, ch.Unread = ch.Missing.Union(gone.Set()), ch.PrimaryAddr
 		}
 		if x == ch.Best {
 			continue
 		}
 		if rest := ch.final().Missing(x.Holds()); !rest.Empty() {
-			ch.lost = append(ch.lost, say.WillMissReceived(ch.Best.Addr, rest.Amount(), x.Addr, ch.Ago(x.ReadAt), rest))
+			ch.lost = append(ch.lost, fmt.Sprintf("%s will be missing %s that %s (last seen %s) received: %s",
+				ch.Best.Addr, rest.Amount(), x.Addr, ch.Ago(x.ReadAt), rest))
 			ch.Missing = ch.Missing.Union(rest.Set())
 			if !x.Fresh() {
 				ch.Unread = x.Addr
@@ -66,17 +68,21 @@ func (ch *Choice) ExpectedLoss(g model.Guarantee) []string {
 		return loss
 	}
 	if !ch.Primary.WasRead() {
-		return append(loss, say.CommitsNeverRead(ch.PrimaryAddr))
+		return append(loss, fmt.Sprintf("Remora does not know which writes primary %s committed, because it never read the "+
+			"primary's status", ch.PrimaryAddr))
 	}
 	if rest := ch.final().Missing(ch.Primary.Executed); !rest.Empty() {
-		loss = append(loss, say.NotReceivedFromPrimary(ch.Best.Addr, rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest))
+		loss = append(loss, fmt.Sprintf("%s has not received %s that primary %s (last seen %s) executed: %s",
+			ch.Best.Addr, rest.Amount(), ch.PrimaryAddr, ch.Ago(ch.Primary.ReadAt), rest))
 	}
 	switch {
 	case ch.Primary.Fresh():
 		loss = append(loss,
-			say.MayCommitUntilFenced(ch.PrimaryAddr, ch.Best.Addr))
+			fmt.Sprintf("primary %s may commit more writes until all proxies are fenced, and %s may not receive them",
+				ch.PrimaryAddr, ch.Best.Addr))
 	default:
-		loss = append(loss, say.MayHaveCommittedSince(ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
+		loss = append(loss, fmt.Sprintf("primary %s may have committed more writes since Remora last read its status %s ago",
+			ch.PrimaryAddr, phrase.Duration(ch.Snapshot.TakenAt.Sub(ch.Primary.ReadAt))))
 	}
 	return loss
 }

@@ -2,10 +2,10 @@ package promotion
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -73,61 +73,63 @@ type PromotionCheck struct {
 // PromotionChecks are the questions of a dry run, in the order of its output.
 var PromotionChecks = []PromotionCheck{
 	{"candidate reachable", func(s *selection, x *Candidate) string {
-		return say.CandidateLastSeen(x.Addr, s.Ago(x.ReadAt))
+		return fmt.Sprintf("%s was last seen %s", x.Addr, s.Ago(x.ReadAt))
 	}},
 	{"candidate replicates directly", func(s *selection, x *Candidate) string {
-		return say.ReplicatesDirectly(x.Addr, s.PrimaryAddr)
+		return fmt.Sprintf("%s replicates from %s, and both threads are running", x.Addr, s.PrimaryAddr)
 	}},
 	{"lag", func(s *selection, x *Candidate) string {
 		if x.applyTime.IsMeasured {
-			return say.PausesWhenCaughtUp(x.Addr, phrase.Duration(x.applyTime.Longest), s.Policy.Switchover.MaxLag)
+			return fmt.Sprintf("%s needs about %s to apply its relay log; writes are paused when that is at most %s",
+				x.Addr, phrase.Duration(x.applyTime.Longest), s.Policy.Switchover.MaxLag)
 		}
 		if !x.lagKnown {
-			return say.ReportsNoLag(x.Addr)
+			return fmt.Sprintf("%s does not report its lag", x.Addr)
 		}
-		return say.LagWithinLimit(x.Addr, phrase.Duration(x.lag), s.Policy.Switchover.MaxLag)
+		return fmt.Sprintf("%s is lagging by %s (limit: %s)", x.Addr, phrase.Duration(x.lag), s.Policy.Switchover.MaxLag)
 	}},
 	{"GTID", func(_ *selection, x *Candidate) string {
-		return say.ReceivedUpTo(x.Addr, x.Progress())
+		return fmt.Sprintf("%s received all transactions up to %s", x.Addr, x.Progress())
 	}},
 	{"binary log", func(_ *selection, x *Candidate) string {
-		return say.LogsReplicated(x.Addr, x.BinlogFormat)
+		return fmt.Sprintf("%s writes all replicated transactions to its binary log (binlog_format=%s)", x.Addr, x.BinlogFormat)
 	}},
 	{"version", func(_ *selection, x *Candidate) string {
-		return say.VersionFits(x.Addr, x.Version)
+		return fmt.Sprintf("%s runs %s, and at least half of the other replicas can replicate from that version", x.Addr, x.Version)
 	}},
 	{"complete data", func(s *selection, x *Candidate) string {
 		if why := s.WhyTablesAreUnknown(x.Server); why != nil {
 			return "Remora could not compare the names of the tables: " + why.String()
 		}
-		return say.DataComplete(x.Addr, s.PrimaryAddr)
+		return fmt.Sprintf("%s has all data from %s or can still catch up", x.Addr, s.PrimaryAddr)
 	}},
 	{"no errant transactions", func(s *selection, x *Candidate) string {
 		if !x.Errant.Empty() {
-			return say.ErrantTolerated(x.Addr)
+			return fmt.Sprintf("%s has errant transactions, but they do not prevent its promotion", x.Addr)
 		}
-		return say.NoErrant(x.Addr, s.PrimaryAddr)
+		return fmt.Sprintf("%s has no errant transactions relative to primary %s", x.Addr, s.PrimaryAddr)
 	}},
 	{"promotion rule", func(_ *selection, x *Candidate) string {
-		return say.HasPromotionRule(x.Addr, x.rule.Promotion)
+		return fmt.Sprintf("%s has promotion rule %s", x.Addr, x.rule.Promotion)
 	}},
 	{"data center", func(s *selection, x *Candidate) string {
 		if x.resort > 0 {
-			return say.LastResortLocation(x.Addr, s.PrimaryAddr)
+			return fmt.Sprintf("%s is in a different data center or region than %s; the policy allows this as a last resort",
+				x.Addr, s.PrimaryAddr)
 		}
-		return say.AllowedLocation(x.Addr)
+		return fmt.Sprintf("%s is in a data center and region where the policy allows a primary", x.Addr)
 	}},
 	{"writes", func(s *selection, x *Candidate) string {
 		if s.RecentTest(x.Addr) == nil {
-			return say.WritesUntested(x.Addr)
+			return fmt.Sprintf("Remora has not run a login test on %s, but has seen nothing that would block writes", x.Addr)
 		}
-		return say.WritesTested(x.Addr)
+		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr)
 	}},
 	{"wait count", func(s *selection, x *Candidate) string {
 		if s.Policy.Durability != policy.SemiSync {
-			return say.AsyncNeedsNoReplica
+			return "the policy uses asynchronous replication, so commits do not wait for acknowledgements"
 		}
-		return say.WillWaitFor(x.Addr, phrase.Count(s.WaitCount(x.Server), "acknowledgement"))
+		return fmt.Sprintf("%s will wait for %s", x.Addr, phrase.Count(s.WaitCount(x.Server), "acknowledgement"))
 	}},
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -25,25 +24,27 @@ func notReplicating(s *selection, x *Candidate) *reason.Reason {
 	case !x.Fresh() || s.MayBeTarget(x.Addr):
 		return nil
 	case !x.IsReplica():
-		return say.DoesNotReplicate.Reason(x.Addr)
+		return reason.Newf("%s does not replicate", x.Addr)
 	default:
-		return say.ReplicatesFromOther.If(!s.Related(x.Addr), x.Addr, s.SourceOf(x.Addr), s.PrimaryAddr)
+		return reason.If(!s.Related(x.Addr), "%s replicates from %s, not from primary %s", x.Addr, s.SourceOf(x.Addr), s.PrimaryAddr)
 	}
 }
 
 func withoutGTID(s *selection, x *Candidate) *reason.Reason {
-	return say.WithoutGTID.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayHaveDisabledGTID(x.Server), x.Addr)
+	return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayHaveDisabledGTID(x.Server),
+		"%s does not use GTID positioning", x.Addr)
 }
 
 func severalSources(_ *selection, x *Candidate) *reason.Reason {
-	return say.SeveralSources.If(x.MultiSource(), x.Addr, x.ChannelNames())
+	return reason.If(x.MultiSource(),
+		"%s replicates from several sources: %s. A promotion would remove all of these replication channels", x.Addr, x.ChannelNames())
 }
 
 func cannotApply(_ *selection, x *Candidate) *reason.Reason {
 	if !x.CannotApply() {
 		return nil
 	}
-	return say.CannotApply.Reason(x.Addr, phrase.Colon(assess.Gist(x.Channel().SQLError)))
+	return reason.Newf("%s cannot apply its relay log%s", x.Addr, phrase.Colon(assess.Gist(x.Channel().SQLError)))
 }
 
 // applierHeld refuses a promotion that would apply transactions although a person has stopped that.
@@ -56,7 +57,7 @@ func applierHeld(s *selection, x *Candidate) *reason.Reason {
 	if hasAllOfPrimary && x.HasAppliedAll() && !slices.ContainsFunc(s.All, hasMore) {
 		return nil
 	}
-	return say.ApplierHeld.Reason(x.Addr)
+	return reason.Newf("the SQL thread on %s was stopped manually", x.Addr)
 }
 
 func filtered(_ *selection, x *Candidate) *reason.Reason {
@@ -64,19 +65,19 @@ func filtered(_ *selection, x *Candidate) *reason.Reason {
 	if src == nil || src.Filters == "" {
 		return nil
 	}
-	return say.MayMissFiltered.Reason(x.Addr, phrase.Colon(src.Filters))
+	return reason.Newf("%s may be missing data, because it has replication filters%s", x.Addr, phrase.Colon(src.Filters))
 }
 
 func delayedOnPurpose(_ *selection, x *Candidate) *reason.Reason {
 	if !x.IsDelayed() {
 		return nil
 	}
-	return say.Delayed.Reason(x.Addr, x.Channel().Delay)
+	return reason.Newf("%s is configured with a replication delay of %s", x.Addr, x.Channel().Delay)
 }
 
 func hasErrant(s *selection, x *Candidate) *reason.Reason {
-	return say.HasErrant.If(!s.Policy.ToleratesErrant() &&
-		!x.Errant.Empty(), x.Addr, phrase.Count(x.Errant.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(x.Errant))
+	return reason.If(!s.Policy.ToleratesErrant() && !x.Errant.Empty(), "%s has %s that primary %s did not write: %s",
+		x.Addr, phrase.Count(x.Errant.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(x.Errant))
 }
 
 func cloneUnfinished(_ *selection, x *Candidate) *reason.Reason {
@@ -97,7 +98,8 @@ func isDoubted(s *selection, x *Candidate) *reason.Reason {
 
 func receivedNothing(s *selection, x *Candidate) *reason.Reason {
 	executed := s.Primary.WasRead() && !s.Primary.Executed.Empty()
-	return say.ReceivedNothing.If(executed && x.Fresh() && x.Progress().Empty(), x.Addr, s.PrimaryAddr)
+	return reason.If(executed && x.Fresh() && x.Progress().Empty(), "%s has not received any transactions from primary %s",
+		x.Addr, s.PrimaryAddr)
 }
 
 func lacksPurged(s *selection, x *Candidate) *reason.Reason {
@@ -105,12 +107,13 @@ func lacksPurged(s *selection, x *Candidate) *reason.Reason {
 		return nil
 	}
 	gap := x.Below(s.Primary).Unavailable()
-	return say.LacksPurged.If(!gap.Empty(), x.Addr, phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(gap))
+	return reason.If(!gap.Empty(), "%s cannot catch up because it is missing %s that primary %s has purged: %s",
+		x.Addr, phrase.Count(gap.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(gap))
 }
 
 func indirect(s *selection, x *Candidate) *reason.Reason {
-	return say.Indirect.If(s.beginsSwitchover() && x.Fresh() &&
-		!x.direct, x.Addr, s.PrimaryAddr)
+	return reason.If(s.beginsSwitchover() && x.Fresh() && !x.direct, "%s does not replicate directly from primary %s",
+		x.Addr, s.PrimaryAddr)
 }
 
 func replicationStopped(s *selection, x *Candidate) *reason.Reason {
@@ -118,7 +121,8 @@ func replicationStopped(s *selection, x *Candidate) *reason.Reason {
 	if !s.beginsSwitchover() || src == nil || src.Runs() {
 		return nil
 	}
-	return say.ThreadsStopped.Reason(x.Addr, assess.OrUnknown(src.IO), assess.OrUnknown(src.SQL))
+	return reason.Newf("%s is not replicating (IO thread: %s, SQL thread: %s)", x.Addr, assess.OrUnknown(src.IO),
+		assess.OrUnknown(src.SQL))
 }
 
 // outdated refuses, in an automatic failover, a server that received nothing for long while the
@@ -140,8 +144,9 @@ func outdated(s *selection, x *Candidate) *reason.Reason {
 	if x.donor == nil {
 		missed = max(missed, x.Disconnected())
 	}
-	return say.Outdated.If(lacks > 0 && missed > s.Policy.Lag.Max.D(), x.Addr, phrase.Count(lacks, "transaction"),
-		s.PrimaryAddr, phrase.Duration(missed))
+	return reason.If(lacks > 0 && missed > s.Policy.Lag.Max.D(),
+		"%s is missing %s from primary %s and is about %s behind. No other replica can supply the missing data",
+		x.Addr, phrase.Count(lacks, "transaction"), s.PrimaryAddr, phrase.Duration(missed))
 }
 
 func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
@@ -155,15 +160,18 @@ func lagsTooMuch(s *selection, x *Candidate) *reason.Reason {
 	case s.Request.MayCatchUp && s.CanCatchUp(x):
 		return nil
 	case !x.lagKnown:
-		return say.BacklogOfUnknownLag.Reason(x.Addr)
+		return reason.Newf("%s has not applied its entire relay log, and its lag is unknown", x.Addr)
 	case x.applyTime.IsMeasured && x.applyTime.Longest > limit.D():
-		return say.ApplyTimeExceeds.Reason(x.Addr, phrase.Duration(x.applyTime.Longest), limit)
+		return reason.Newf("%s needs about %s to apply its relay log, which exceeds the limit of %s",
+			x.Addr, phrase.Duration(x.applyTime.Longest), limit)
 	case x.applyTime.IsStalled() && x.lag > limit.D():
-		return say.StalledAndLagging.Reason(x.applyTime.WhyUnknown, phrase.Duration(x.lag), limit)
+		return reason.Newf("%s, and is lagging by %s, which exceeds the limit of %s", x.applyTime.WhyUnknown, phrase.Duration(x.lag),
+			limit)
 	case x.applyTime.Longest <= limit.D():
-		return say.FetchTooLong.Reason(x.Addr, phrase.Count(x.fetch, "transaction"), x.donor.Addr, limit)
+		return reason.Newf("%s must fetch %s from %s, which may take longer than the lag limit of %s",
+			x.Addr, phrase.Count(x.fetch, "transaction"), x.donor.Addr, limit)
 	default:
-		return say.LagExceeds.Reason(x.Addr, phrase.Duration(x.lag), limit)
+		return reason.Newf("%s is lagging by %s, which exceeds the limit of %s", x.Addr, phrase.Duration(x.lag), limit)
 	}
 }
 

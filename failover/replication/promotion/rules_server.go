@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -20,7 +19,8 @@ func refusesUsers(s *selection, x *Candidate) *reason.Reason {
 // These promotion rules are about the server itself, its settings, and the policy.
 
 func unread(s *selection, x *Candidate) *reason.Reason {
-	return say.Unreadable.If(!x.Fresh(), x.Addr, s.WhyUnreadable(x.Addr), s.LastSeen(x.Server))
+	return reason.If(!x.Fresh(), "Remora cannot read the status of %s: %s (%s)", x.Addr, s.WhyUnreadable(x.Addr),
+		s.LastSeen(x.Server))
 }
 
 func groupMember(_ *selection, x *Candidate) *reason.Reason {
@@ -31,16 +31,17 @@ func groupMember(_ *selection, x *Candidate) *reason.Reason {
 }
 
 func otherFlavor(s *selection, x *Candidate) *reason.Reason {
-	return say.OtherFlavor.If(x.Fresh() && x.Product != s.Product, x.Addr, x.Product, s.Product)
+	return reason.If(x.Fresh() && x.Product != s.Product,
+		"%s runs %s, but the other servers run %s and would not be able to replicate from it", x.Addr, x.Product, s.Product)
 }
 
 func beingRejoined(s *selection, x *Candidate) *reason.Reason {
 	op := s.ActiveRejoin(x.Addr)
-	return say.BeingRejoined.If(op != nil && !op.IsResting(), x.Addr)
+	return reason.If(op != nil && !op.IsResting(), "Remora is rejoining %s to the cluster", x.Addr)
 }
 
 func mustNot(_ *selection, x *Candidate) *reason.Reason {
-	return say.MustNot.If(x.rule.Promotion == policy.MustNot, x.Addr)
+	return reason.If(x.rule.Promotion == policy.MustNot, "%s has promotion rule must_not", x.Addr)
 }
 
 func inDowntime(s *selection, x *Candidate) *reason.Reason {
@@ -48,7 +49,8 @@ func inDowntime(s *selection, x *Candidate) *reason.Reason {
 }
 
 func withoutLog(_ *selection, x *Candidate) *reason.Reason {
-	return say.DoesNotLog.If(x.Fresh() && !x.LogsReplicated, x.Addr)
+	return reason.If(x.Fresh() && !x.LogsReplicated,
+		"%s does not log replicated transactions, so other servers would not be able to replicate from it", x.Addr)
 }
 
 func logFiltered(s *selection, x *Candidate) *reason.Reason {
@@ -57,14 +59,16 @@ func logFiltered(s *selection, x *Candidate) *reason.Reason {
 
 func inOtherDataCenter(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).DataCenter
-	return say.OtherDataCenter.If(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid, x.Addr,
-		x.rule.DataCenter, s.PrimaryAddr, from)
+	return reason.If(Crosses(from, x.rule.DataCenter) && s.Policy.DataCenter.Cross == policy.Forbid,
+		"%s is in data center %s, but primary %s is in %s, and the policy forbids promotion across data centers",
+		x.Addr, x.rule.DataCenter, s.PrimaryAddr, from)
 }
 
 func inOtherRegion(s *selection, x *Candidate) *reason.Reason {
 	from := s.Policy.Server(s.PrimaryAddr).Region
-	return say.OtherRegion.If(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid, x.Addr,
-		x.rule.Region, s.PrimaryAddr, from)
+	return reason.If(Crosses(from, x.rule.Region) && s.Policy.DataCenter.CrossRegion == policy.Forbid,
+		"%s is in region %s, but primary %s is in %s, and the policy forbids promotion across regions",
+		x.Addr, x.rule.Region, s.PrimaryAddr, from)
 }
 
 // Crosses reports whether two data centers or regions are known and differ.
@@ -72,12 +76,16 @@ func Crosses(from, to string) bool { return from != "" && to != "" && from != to
 
 func tooNew(s *selection, x *Candidate) *reason.Reason {
 	below, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).IsOlder() })
-	return say.TooNew.If(2*below > of, x.Addr, x.Version, below, of)
+	return reason.If(2*below > of,
+		"%s runs version %s, but %d of %d replicas run an older version and would not be able to replicate from this server",
+		x.Addr, x.Version, below, of)
 }
 
 func logsRows(s *selection, x *Candidate) *reason.Reason {
 	refuse, of := s.countLost(x, func(o *Candidate) bool { return o.Below(x.Server).RefusesRows() })
-	return say.LogsRows.If(2*refuse > of, x.Addr, x.BinlogFormat, refuse, of)
+	return reason.If(2*refuse > of,
+		"%s uses binlog_format %s, but %d of %d replicas use STATEMENT and would not be able to replicate from this server",
+		x.Addr, x.BinlogFormat, refuse, of)
 }
 
 func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
@@ -86,11 +94,13 @@ func tooFewAcknowledge(s *selection, x *Candidate) *reason.Reason {
 	}
 	replicas, behind := s.acknowledging(x)
 	have, want := len(replicas), s.WaitCount(x.Server)
-	return say.TooFewAcknowledgers.If(have < want, x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
+	return reason.If(have < want, "%s would have too few semi-sync replicas (%d available, %d required)%s",
+		x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 }
 
 func withoutPlugin(s *selection, x *Candidate) *reason.Reason {
-	return say.PluginRequired.If(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin, x.Addr)
+	return reason.If(s.Policy.Durability == policy.SemiSync && x.Fresh() && x.Commits.HasNoPlugin,
+		"%s does not have the rpl_semi_sync_source plugin, but the policy requires semi-sync", x.Addr)
 }
 
 // failsPreflight refuses a switchover for every failure of the preflight. In a failover, a failure
@@ -112,17 +122,17 @@ func promotionFailed(s *selection, x *Candidate) *reason.Reason {
 	if t == nil || !s.Request.Open {
 		return nil
 	}
-	return say.PromotionFailed.Reason(x.Addr, t.Error)
+	return reason.Newf("%s could not be promoted: %s", x.Addr, t.Error)
 }
 
 func refusesReplication(s *selection, x *Candidate) *reason.Reason {
 	why := s.WhyRefusesReplicas(x.Addr)
-	return say.RejectsReplication.If(why != "", x.Addr, why)
+	return reason.If(why != "", "replicas would be unable to connect, because %s rejects the replication account: %s", x.Addr, why)
 }
 
 func refusesApplications(s *selection, x *Candidate) *reason.Reason {
 	why := s.RefusesWrites(x.Server)
-	return say.RefusesClients.If(why != nil, x.Addr, why)
+	return reason.If(why != nil, "clients would be unable to write to %s: %s", x.Addr, why)
 }
 
 // countLost counts the readable replicas, including x, and those that could not replicate from x. A
@@ -148,7 +158,7 @@ func (s *selection) countLost(x *Candidate, cannotFollow func(*Candidate) bool) 
 func (s *selection) acknowledging(x *Candidate) (list []topology.Addr, behind []string) {
 	for _, o := range s.All {
 		if o != x && o.Fresh() && o.IsDelayed() {
-			behind = append(behind, say.DelayedDoesNotCount(o.Addr))
+			behind = append(behind, fmt.Sprintf("%s is a delayed replica and does not count as a semi-sync replica", o.Addr))
 			continue
 		}
 		if o != x && s.IsReturnedPrimary(o.Server) && !s.AwaitsRejoin(o.Server) && !s.Primary.Fresh() {
@@ -197,9 +207,9 @@ func remedyForFollowers(s *selection, x *Candidate) string {
 		}
 		switch why := o.Below(x.Server).Follows().Reason; {
 		case why == assess.Older:
-			return say.UpgradeFirst(o.Addr)
+			return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr)
 		case why == assess.SameID:
-			return say.ChangeServerID(o.Addr)
+			return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr)
 		case why == assess.MustApplyFirst && s.couldAcknowledge(o, x):
 			return assess.AdviseApplying(o.Server)
 		}
@@ -220,5 +230,7 @@ func cannotFenceSilentProxy(s *selection, x *Candidate) *reason.Reason {
 
 // rejoinFirst is the remedy for a diverged server, which must not simply be made a replica.
 func rejoinFirst(s *selection, x *Candidate) string {
-	return say.TryDiscard.When(s.Primary.Fresh() && !x.Errant.Empty(), s.Snapshot.Cluster, x.Addr)
+	return phrase.When(s.Primary.Fresh() && !x.Errant.Empty(),
+		"run `remora server rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
+		s.Snapshot.Cluster, x.Addr.ShellWord())
 }

@@ -1,10 +1,10 @@
 package repair
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 )
@@ -30,7 +30,7 @@ func emptyServerClones(c *assess.Cluster) (steps []model.Step) {
 	for _, s := range c.Others() {
 		if s.IsEmpty() && mayRebuild(c, s) && !c.IsRewritingHistory() {
 			steps = append(steps, model.Step{Kind: model.Clone, Target: s.Addr, Source: donorFor(c, s),
-				Wait: c.Policy.Clone.Timeout, Reason: say.Empty(s.Addr)})
+				Wait: c.Policy.Clone.Timeout, Reason: fmt.Sprintf("%s is empty", s.Addr)})
 		}
 	}
 	return steps

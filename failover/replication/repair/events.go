@@ -1,8 +1,9 @@
 package repair
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -13,7 +14,7 @@ func disableEvents(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	isAlone := s != c.Primary && s.IsFullyReadOnly() && !s.IsReplica()
 	isDue := c.EventsLeft(s).ToDisable || (isAlone && s.Events != nil && s.Events.Enabled)
 	return model.Step{Kind: model.DisableEvents, Target: s.Addr,
-			Reason: say.EventsOnReplica(s.Addr)},
+			Reason: fmt.Sprintf("scheduled events are enabled on %s, which does not take the writes", s.Addr)},
 		isDue && c.Downtime(s.Addr) == nil
 }
 
@@ -35,7 +36,7 @@ func enableEvents(c *assess.Cluster) (model.Step, bool) {
 	}
 	due := c.Primary.Record.EventsDue
 	return model.Step{Kind: model.EnableEvents, Target: c.PrimaryAddr, Events: c.EventsBefore(due),
-			EventsOf: due.From, Reason: say.EventsDisabled(c.PrimaryAddr)},
+			EventsOf: due.From, Reason: fmt.Sprintf("scheduled events are still disabled on primary %s", c.PrimaryAddr)},
 		!awaitsEventsOf(c, due.From)
 }
 

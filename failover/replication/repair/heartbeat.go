@@ -1,11 +1,11 @@
 package repair
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -24,7 +24,7 @@ func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 		var why *reason.Reason
 		needsPassword := hasOldPassword(c, r) && isNewPasswordAccepted(c)
 		if needsPassword {
-			why = say.OldPassword.Reason(r.Addr)
+			why = reason.Newf("replica %s still has the old replication password", r.Addr)
 		} else if c.Policy.Repair.HeartbeatPeriod {
 			why = WrongHeartbeatPeriod(c, r)
 		}
@@ -54,7 +54,7 @@ func indirectPasswordRepair(c *assess.Cluster) []model.Step {
 		src := r.Channel()
 		step := model.Step{
 			Kind: model.Repoint, Target: a, Source: src.Addr,
-			Reason:         say.OldPassword(a),
+			Reason:         fmt.Sprintf("replica %s still has the old replication password", a),
 			ChannelOptions: model.ChannelOptions{NewPassword: true},
 		}
 		if isRepointHarmless(c, r) && isNewPasswordAccepted(c) && !IsExhausted(c, step) {
@@ -84,9 +84,11 @@ func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	}
 	switch {
 	case src.HeartbeatPeriod.D() >= want.D()+time.Millisecond: // the precision of the servers
-		return say.WrongHeartbeatPeriod.Reason(r.Addr, src.HeartbeatPeriod, want)
+		return reason.Newf("replica %s has a heartbeat period of %s instead of %s, so Remora will be slower to detect a "+
+			"frozen primary", r.Addr, src.HeartbeatPeriod, want)
 	case src.HeartbeatPeriod == 0 && r.Traits.ReportsHeartbeatPeriod:
-		return say.HeartbeatsDisabled.Reason(r.Addr, want)
+		return reason.Newf("replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, "+
+			"Remora detects a frozen primary only when the IO thread times out", r.Addr, want)
 	}
 	return nil
 }

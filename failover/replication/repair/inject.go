@@ -1,8 +1,9 @@
 package repair
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -15,9 +16,9 @@ const injectLimit = 1000
 // injectExtra lets the primary commit empty transactions with the GTIDs of errant ones, so that all
 // histories are equal. The data of the replica still differ.
 func injectExtra(c *assess.Cluster, server *assess.Server) (model.Step, bool) {
-	extra, why := server.Errant, say.PolicyInjects
+	extra, why := server.Errant, "the policy sets `errant: inject`"
 	if s := c.SavingsOf(server.Addr, extra); c.IsHarmless(server.Addr, extra) && !s.HasHeartbeats() {
-		why = say.NoUserData
+		why = "the replica's binary log shows that no user data was affected"
 	} else if c.Policy.Errant != policy.ErrantInject {
 		return model.Step{}, false
 	}
@@ -26,7 +27,8 @@ func injectExtra(c *assess.Cluster, server *assess.Server) (model.Step, bool) {
 	}
 	return model.Step{
 		Kind: model.Inject, Target: c.PrimaryAddr, Until: extra,
-		Reason: say.InjectBecause(server.Addr, phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), c.PrimaryAddr, why),
+		Reason: fmt.Sprintf("replica %s has %s (%s) that primary %s did not write; %s",
+			server.Addr, phrase.Count(extra.Count(), "transaction"), assess.ClipSet(extra), c.PrimaryAddr, why),
 	}, !extra.Empty()
 }
 
@@ -35,19 +37,21 @@ func WhyNotInject(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	extra := s.Errant
 	switch {
 	case !s.Traits.CanInject:
-		return say.CannotInjectOnMariaDB.Reason()
+		return reason.New("MariaDB orders the transactions in a domain by sequence number, so Remora cannot inject transactions " +
+			"with earlier sequence numbers. Rejoin the replica with --discard to revert the errant transactions, " +
+			"or with --clone to replace all data")
 	case !s.Record.Errant.Empty():
-		return say.ErrantFromPrimary.Reason()
+		return reason.New("the transactions claim to be from the primary, which may need their GTIDs")
 	case !c.Primary.Fresh() || !c.Primary.IsWritableOrTop():
-		return say.PrimaryNotWritable.Reason(c.PrimaryAddr)
+		return reason.Newf("primary %s is not writable", c.PrimaryAddr)
 	case !c.ReplicatesFrom(s.Addr, c.PrimaryAddr):
-		return say.NotBelowPrimary.Reason(c.PrimaryAddr)
+		return reason.Newf("the replica does not replicate from primary %s", c.PrimaryAddr)
 	case c.Downtime(s.Addr) != nil:
 		return c.DescribeDowntime(s.Addr)
 	case extra.Count() > injectLimit:
-		return say.TooManyErrant.Reason(extra.Count(), injectLimit)
+		return reason.Newf("there are %d errant transactions, and the limit is %d", extra.Count(), injectLimit)
 	case c.Policy.Repair.SaveErrant && !c.IsSaved(s.Addr, extra):
-		return say.ErrantNotSaved.Reason()
+		return reason.New("it has not yet saved all errant transactions as SQL")
 	}
 	return nil
 }

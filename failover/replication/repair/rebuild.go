@@ -4,8 +4,6 @@ import (
 	"cmp"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 )
@@ -17,20 +15,24 @@ func RefuseRebuild(c *assess.Cluster, allowsLoss bool) *model.Refusal {
 	other := cmp.Or(c.OtherSite(), &model.SiteReport{})
 	switch {
 	case !c.IsStandby():
-		return refuse.NotAStandby()
+		return model.Refuse("site", "this site is not a standby").Advising("run the command at the standby")
 	case c.RefuseInactive() != nil:
 		return c.RefuseInactive()
 	case c.Intent != nil || !c.Primary.Fresh():
-		return refuse.RebuildWithoutTop(c.PrimaryAddr)
+		return model.Refuse("primary", "top server %s is unavailable, or is being changed", c.PrimaryAddr).
+			Advising("start it, or wait until another server has its role")
 	case source == nil:
-		return refuse.RebuildWithoutSource(whyNoSource)
+		return model.Refuse("site", "%s", whyNoSource).Advising("first restore the connection to the upstream")
 	case c.Upstream.Site != "" && other.State != model.SiteActive:
-		return refuse.OtherSiteNotActive(c.Upstream.Site)
+		return model.Refuse("site", "site %s does not report that it is active", c.Upstream.Site).
+			Advising("run `remora status` at the other site")
 	case whyNoClone(c, c.Primary) != nil:
-		return refuse.RebuildWithoutCommand(whyNoClone(c, c.Primary))
+		return model.Refuse("clone_command", "%s", whyNoClone(c, c.Primary)).
+			Advising("define that command first; see docs/operate/servers.md#copy-a-server")
 	}
 	if why := WhySiteHasLastCopy(c); why != nil && !allowsLoss {
-		return refuse.SiteHasLastCopy(why)
+		return model.Refuse("last_copy", "%s", why).
+			Advising("back up this site unless Remora saves these transactions, and add --allow-data-loss")
 	}
 	return nil
 }
@@ -44,7 +46,7 @@ func WhySiteHasLastCopy(c *assess.Cluster) *reason.Reason {
 			continue
 		}
 		if why := whyOnlyCopy(c, s); why != nil {
-			return say.MayHaveLastRows.Reason(s.Addr, why)
+			return reason.Newf("%s may have the only copy of some rows: %s", s.Addr, why)
 		}
 	}
 	return nil
@@ -61,7 +63,7 @@ func whyOnlyCopy(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	}
 	extra = extra.Union(s.OnlyInUpstreamRelayLog())
 	if !c.WithoutExactCopy(s, extra).Empty() {
-		return say.NotCompletelySaved.Reason(assess.ClipSet(extra))
+		return reason.Newf("the transactions %s are not completely saved", assess.ClipSet(extra))
 	}
 	return unidentified
 }

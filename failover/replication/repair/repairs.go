@@ -2,11 +2,11 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -91,7 +91,7 @@ func repairServer(c *assess.Cluster, s *assess.Server, add func(step model.Step,
 	case s.Record.Cloning != nil:
 		// An interrupted CLONE leaves super_read_only off, and the next one waits until it is on.
 		add(model.Step{Kind: model.SetReadOnly, Target: s.Addr,
-			Reason: say.IncompleteAndOpen(s.Addr)},
+			Reason: fmt.Sprintf("%s has incomplete data, and some accounts can still write to it because super_read_only is off", s.Addr)},
 			!s.IsFullyReadOnly())
 		add(autoClone(c, s))
 	default:
@@ -217,9 +217,9 @@ func repairReplica(c *assess.Cluster, s *assess.Server, add func(step model.Step
 // is a second writer, and no policy can prevent this. A replica is exempt if the policy says so,
 // or if it may be the primary of another cluster.
 func fenceRogueWriter(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
-	why := say.RogueWriter(s.Addr, c.PrimaryAddr)
+	why := fmt.Sprintf("%s is writable, but %s is the primary", s.Addr, c.PrimaryAddr)
 	if !s.Writable() {
-		why = say.RogueUpstreamChannel(s.Addr, c.PrimaryAddr)
+		why = fmt.Sprintf("%s has a channel from the upstream, but %s is the top server", s.Addr, c.PrimaryAddr)
 	}
 	return model.Step{Kind: model.SetReadOnly, Target: s.Addr, Reason: why, ReadsStart: s.Writable() && !runsSinceItWasPrimary(s)},
 		!s.IsReplica() || (c.Policy.Repair.WritableReplica && !c.MayBeForeignPrimary(s))
@@ -241,7 +241,7 @@ func WasOpenedByHand(c *assess.Cluster, s *assess.Server) bool {
 func setSuperReadOnly(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if s.Record.Undo.Has(model.AllowedAdminWrites) && !s.IsFullyReadOnly() {
 		return model.Step{Kind: model.SetReadOnly, Target: s.Addr,
-			Reason: say.OpenAfterRollback(s.Addr)}, true
+			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", s.Addr)}, true
 	}
 	if s.IsFullyReadOnly() || c.Downtime(s.Addr) != nil || c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 		return model.Step{}, false
@@ -250,7 +250,7 @@ func setSuperReadOnly(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 		return model.Step{}, false
 	}
 	step, wanted := fenceRogueWriter(c, s)
-	step.Reason = say.OpenBeforeRejoin(s.Addr)
+	step.Reason = fmt.Sprintf("%s must be fully read-only before it can rejoin, but super_read_only is off", s.Addr)
 	return step, wanted
 }
 
@@ -274,21 +274,23 @@ func sourceFor(c *assess.Cluster, s *assess.Server) (source topology.Addr, why *
 		return "", nil
 	}
 	if !s.IsReplica() {
-		return c.PrimaryAddr, say.WithoutSource.If(c.Policy.Rejoin != policy.RejoinManual && !mayBeEmpty(c, s), s.Addr, c.PrimaryAddr)
+		return c.PrimaryAddr, reason.If(c.Policy.Rejoin != policy.RejoinManual && !mayBeEmpty(c, s),
+			"%s has no replication source, and all of its transactions are on primary %s", s.Addr, c.PrimaryAddr)
 	}
 	source = c.SourceOf(s.Addr)
 	known := c.Server(source)
 	switch src := s.ChannelTo(c.PrimaryAddr); {
 	case src != nil && c.IsLeftUnstarted(s) && src.SQL == topology.ThreadNo && src.SQLError == "":
-		return c.PrimaryAddr, say.NeverStarted.Reason(s.Addr, c.PrimaryAddr)
+		return c.PrimaryAddr, reason.Newf("%s was repointed to primary %s, but replication was never started", s.Addr, c.PrimaryAddr)
 	case known == nil || source == c.PrimaryAddr:
 		return "", nil // an operator has configured a source outside of the cluster
 	case wrongSource(c, s, known) != nil:
-		return c.PrimaryAddr, say.ReplicatesFrom.If(c.Policy.Repair.WrongSource, s.Addr, wrongSource(c, s, known))
+		return c.PrimaryAddr, reason.If(c.Policy.Repair.WrongSource, "%s replicates from %s", s.Addr, wrongSource(c, s, known))
 	case c.IsDead(source) && c.Policy.Failover == policy.Automatic && c.Downtime(source) == nil && c.Policy.Repair.Orphans:
-		return newSourceFor(c, s), say.SourceDead.Reason(s.Addr, source)
+		return newSourceFor(c, s), reason.Newf("%s replicates from %s, which is dead", s.Addr, source)
 	case couldReleaseCommits(c, s):
-		return c.PrimaryAddr, say.CanAcknowledgeWaiting.Reason(c.PrimaryAddr, s.Addr)
+		return c.PrimaryAddr, reason.Newf("commits on primary %s are waiting for a semi-sync acknowledgement, "+
+			"which %s can send once it replicates directly from the primary", c.PrimaryAddr, s.Addr)
 	}
 	return "", nil
 }
@@ -315,7 +317,7 @@ func canFollowPrimary(c *assess.Cluster, s *assess.Server) bool {
 func wrongSource(c *assess.Cluster, s, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) && !(source.Fresh() && source.IsReplica()):
-		return say.SourceOutsideTree.Reason(source.Addr, c.PrimaryAddr)
+		return reason.Newf("%s, which does not replicate from primary %s", source.Addr, c.PrimaryAddr)
 	case c.LeftBehind(s.Addr, source.Addr):
 		return reason.New(DescribeFormerSource(c, s.Addr, source.Addr))
 	}
@@ -325,7 +327,8 @@ func wrongSource(c *assess.Cluster, s, source *assess.Server) *reason.Reason {
 // DescribeFormerSource names a source that a replica should have left.
 func DescribeFormerSource(c *assess.Cluster, replica, source topology.Addr) string {
 	h := cmp.Or(c.Record(replica).PrimaryChange, &model.PrimaryChange{})
-	return say.FormerSource(source, h.Kind, h.EndedAt.UTC().Format(time.DateTime))
+	return fmt.Sprintf("%s, but was a direct replica of the primary before the %s at %s UTC",
+		source, h.Kind, h.EndedAt.UTC().Format(time.DateTime))
 }
 
 // newSourceFor selects the new source for a replica of a dead intermediate primary. Usually that is
@@ -377,7 +380,8 @@ func moveChannel(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	isOrphan := c.IsDead(old.Addr) && c.Policy.Repair.Orphans && c.Downtime(old.Addr) == nil
 	return model.Step{
 		Kind: model.Repoint, Target: s.Addr, Source: c.PrimaryAddr,
-		Reason:         say.ChannelOnOldPrimary(s.Addr, old.Addr, c.PrimaryAddr),
+		Reason: fmt.Sprintf("a replication channel on %s still points to %s, but %s is the primary",
+			s.Addr, old.Addr, c.PrimaryAddr),
 		ChannelOptions: model.ChannelOptions{Replaces: inside[0].Addr},
 	}, isOrphan || (c.Policy.Repair.WrongSource && wrongSource(c, s, old) != nil)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -30,22 +29,23 @@ func restartStep(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	case s.IsInterrupted(src):
 		step.Reason = describeInterruption(s)
 	case len(stops) == 0:
-		step.Reason = say.StoppedWithoutError(s.Addr)
+		step.Reason = fmt.Sprintf("replication on %s stopped without an error", s.Addr)
 	case s.StoppedAtUnknownError():
 		step.Reason = fmt.Sprintf("the applier of %s has stopped with %s, whose cause may be gone", s.Addr, stops[0])
 	default:
-		step.Reason = say.StoppedTemporarily(s.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s stopped with %s, which may be temporary", s.Addr, stops[0])
 	}
 	if src.LacksGTID {
 		step.Kind, step.Source = model.Repoint, c.SourceOf(s.Addr) // GTID was disabled to apply the relay log
 	}
 	if assess.RemedyOf(stops) == assess.RefetchIt {
 		step.Kind, step.Source = model.Repoint, c.SourceOf(s.Addr)
-		step.Reason = say.CanFetchAgain(s.Addr, stops[0])
+		step.Reason = fmt.Sprintf("replication on %s stopped with %s; the transactions can be fetched again from the source",
+			s.Addr, stops[0])
 	}
 	if hasOldPosition(c, s) {
 		step.Kind, step.Source, step.Until = model.Repoint, c.PrimaryAddr, s.Executed.Set()
-		step.Reason = say.OldSlavePosition(s.Addr)
+		step.Reason = fmt.Sprintf("gtid_slave_pos on %s is older than its own binary log", s.Addr)
 	}
 	return step, true
 }
@@ -61,7 +61,7 @@ func hasOldPosition(c *assess.Cluster, s *assess.Server) bool {
 }
 
 func describeInterruption(s *assess.Server) string {
-	return say.Interrupted(s.Addr)
+	return fmt.Sprintf("Remora stopped replication on %s for a change that it did not complete", s.Addr)
 }
 
 // Resume ends a stop that an interrupted step has left on a replica that Remora does not start
@@ -95,9 +95,9 @@ func reconnectStep(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 func whyReconnect(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	switch {
 	case c.HasLostConnection(s):
-		return say.ConnectionClosed.Reason(s.Addr)
+		return reason.Newf("%s is waiting on a replication connection that its source has closed", s.Addr)
 	case c.KeepsConnecting(s, s.Channel()):
-		return say.StillConnecting.Reason(s.Addr)
+		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", s.Addr)
 	}
 	return nil
 }
@@ -112,11 +112,11 @@ func WhyNotRestart(c *assess.Cluster, s *assess.Server, src *assess.Channel) *re
 	case c.Downtime(s.Addr) != nil:
 		return c.DescribeDowntime(s.Addr)
 	case s.Record.Manual.IsHold():
-		return say.StoppedByCommand.Reason()
+		return reason.New("an operator used a Remora command to stop replication")
 	case s.MultiSource() && !s.IsInterrupted(src):
-		return say.MultiSource.Reason()
+		return reason.New("the replica has several sources, and Remora does not reconfigure multi-source replicas")
 	case NeedsRepairByHand(c, s, stops):
-		return say.RestartWouldFail.Reason()
+		return reason.New("restarting replication would either fail with the same error or hide a data inconsistency")
 	case s.IsInterrupted(src),
 		src.IsStoppedManually() && (stoppedByRecovery(c, s) || s.Record.Manual.Action == model.MoveStart):
 		return whyNotFollow(c, s, source)
@@ -125,11 +125,11 @@ func WhyNotRestart(c *assess.Cluster, s *assess.Server, src *assess.Channel) *re
 	case src.IsStoppedManually() && stoppedFor(c, s) < c.Policy.Repair.Grace.D():
 		return reason.New(describeGrace(c))
 	case len(stops) > 0 && !c.Policy.Repair.BrokenReplication:
-		return say.RepairDisabled.Reason()
+		return reason.New("repair.broken_replication is disabled in the policy")
 	case !src.GTID && assess.RemedyOf(stops) == assess.RefetchIt:
-		return say.RefetchNeedsGTID.Reason()
+		return reason.New("the relay log must be fetched again, and Remora cannot do that without GTID")
 	case src.LacksGTID:
-		return say.ReplicaWithoutGTID.Reason()
+		return reason.New("the replica does not use GTID positioning")
 	}
 	return whyNotFollow(c, s, source)
 }
@@ -137,17 +137,18 @@ func WhyNotRestart(c *assess.Cluster, s *assess.Server, src *assess.Channel) *re
 // describeLeftStopped explains why replication that stopped without an error is not started.
 func describeLeftStopped(c *assess.Cluster, s *assess.Server) string {
 	if c.LeftBehind(s.Addr, c.SourceOf(s.Addr)) {
-		return say.NotRepointed
+		return "the last failover or switchover could not repoint this replica to the primary"
 	}
-	return say.LeftStopped
+	return "it was stopped manually and will stay stopped, because `repair.stopped` is set to `leave`"
 }
 
 // describeGrace describes when Remora starts replication that somebody stopped a moment ago.
 func describeGrace(c *assess.Cluster) string {
 	if r := c.RefuseInactive(); r != nil {
-		return say.StoppedManually(r.Message)
+		return fmt.Sprintf("it was stopped manually; %s", r.Message)
 	}
-	return say.InGracePeriod(c.Policy.Repair.Grace)
+	return fmt.Sprintf("it was stopped manually, so Remora waits for a grace period of %s before restarting it",
+		c.Policy.Repair.Grace)
 }
 
 // whyNotFollow returns the reason why a replica cannot continue to replicate from its source; nil
@@ -155,11 +156,11 @@ func describeGrace(c *assess.Cluster) string {
 func whyNotFollow(c *assess.Cluster, s, source *assess.Server) *reason.Reason {
 	switch {
 	case !c.ReplicatesFrom(s.Addr, c.PrimaryAddr):
-		return say.SourceNotBelowPrimary.Reason(c.PrimaryAddr)
+		return reason.Newf("the replica's source does not replicate from primary %s", c.PrimaryAddr)
 	case !source.Fresh():
-		return say.SourceUnavailable.Reason(s.Channel().Addr)
+		return reason.Newf("its source %s is unavailable", s.Channel().Addr)
 	case !s.Below(source).Ahead().Empty():
-		return say.ReceivedMoreThanSource.Reason(source.Addr)
+		return reason.Newf("the replica received transactions that its source %s does not have", source.Addr)
 	case s.Below(source).Follows().Answer == assess.No:
 		return s.Below(source).Follows().WhyNot()
 	case s.Channel().IO == topology.ThreadNo:
@@ -213,9 +214,11 @@ func openPrimary(c *assess.Cluster) (model.Step, bool) {
 	if c.Primary.IsWritableOrTop() || c.RefuseInactive() != nil {
 		return model.Step{}, false
 	}
-	step, no := guard.MakeWritable(c, guard.Repair, say.SafeToOpen(c.PrimaryAddr))
+	step, no := guard.MakeWritable(c, guard.Repair, fmt.Sprintf("primary %s is read-only, although writes are routed to it. "+
+		"No other server is writable, and no replica is ahead of the primary", c.PrimaryAddr))
 	if step.SemiSync == nil && c.Primary.Restarted {
-		step.Reason += say.RestartMayHaveLostWrites
+		step.Reason += ". The primary has restarted. If its host crashed, acknowledged transactions that were not flushed to " +
+			"disk may be lost"
 	}
 	return step, no == nil
 }
@@ -238,7 +241,8 @@ func detachPrimary(c *assess.Cluster) (model.Step, bool) {
 	if !c.HasSourceAgain() {
 		return breakRing(c)
 	}
-	return model.Step{Kind: model.Detach, Target: c.PrimaryAddr, Reason: say.RestartedWithSource(c.PrimaryAddr)}, true
+	return model.Step{Kind: model.Detach, Target: c.PrimaryAddr, Reason: fmt.Sprintf(
+		"primary %s has restarted with the source that its promotion had removed", c.PrimaryAddr)}, true
 }
 
 // breakRing ends replication of the primary from one of its own replicas, if that is read-only and
@@ -254,6 +258,7 @@ func breakRing(c *assess.Cluster) (model.Step, bool) {
 	}
 	return model.Step{
 		Kind: model.Detach, Target: c.PrimaryAddr,
-		Reason: say.Ring(c.PrimaryAddr, co.Addr),
+		Reason: fmt.Sprintf("primary %s replicates from its own replica %s, so accidental writes on that replica would "+
+			"reach the primary", c.PrimaryAddr, co.Addr),
 	}, true
 }

@@ -1,8 +1,9 @@
 package repair
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -28,12 +29,13 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if !c.Primary.Fresh() && c.WhyRevertWouldNotHelp(s) != nil {
 		return model.Step{}, false
 	}
-	why := say.NeverAcknowledged
+	why := "no client saw that succeed"
 	if c.IsHarmless(s.Addr, extra) {
-		why = say.RevertChangesNoData
+		why = "the revert changes no user data"
 	}
 	return discardStep(c, s, extra,
-		say.RevertBecause(s.Addr, phrase.Count(extra.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(extra), why)), true
+		fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", s.Addr, phrase.Count(extra.Count(), "transaction"),
+			c.PrimaryAddr, assess.ClipSet(extra), why)), true
 }
 
 // discardStep returns the step that reverts the extra transactions of a server.
@@ -54,7 +56,7 @@ func DescribeSavedTransactions(c *assess.Cluster, server *assess.Server, set gti
 	case s.Untried.Empty():
 		return subject + s.String()
 	case s.HasFiles():
-		return say.PartlySaved(assess.ClipSet(s.Untried), whyUnsaved(c, server), s)
+		return fmt.Sprintf("transactions %s are %s; the other transactions are %s", assess.ClipSet(s.Untried), whyUnsaved(c, server), s)
 	default:
 		return subject + whyUnsaved(c, server)
 	}
@@ -62,13 +64,13 @@ func DescribeSavedTransactions(c *assess.Cluster, server *assess.Server, set gti
 
 func whyUnsaved(c *assess.Cluster, s *assess.Server) string {
 	if !c.Policy.Repair.SaveErrant {
-		return say.SavingDisabled
+		return "not saved, because repair.save_errant is disabled in the policy"
 	}
 	step, wanted := saveExtra(c, s)
 	if t := c.LastTry(step); wanted && t != nil && t.Error != "" {
-		return say.SaveFailed(t.Error)
+		return fmt.Sprintf("not saved: %s", t.Error)
 	}
-	return say.NotSavedYet
+	return "not saved yet"
 }
 
 // saveExtra returns the step that saves the extra transactions of a server. Each is saved only
@@ -84,7 +86,8 @@ func saveExtra(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 func saveStep(c *assess.Cluster, s *assess.Server, set gtid.Set) model.Step {
 	return model.Step{
 		Kind: model.SaveErrant, Target: s.Addr, Until: c.Whole(s, set),
-		Wait:   policy.Duration(model.SaveErrant.Info().Limit),
-		Reason: say.HasExtraGTIDs(s.Addr, phrase.Count(set.Count(), "transaction"), c.PrimaryAddr, assess.ClipSet(set)),
+		Wait: policy.Duration(model.SaveErrant.Info().Limit),
+		Reason: fmt.Sprintf("%s has %s that primary %s does not have: %s", s.Addr, phrase.Count(set.Count(), "transaction"),
+			c.PrimaryAddr, assess.ClipSet(set)),
 	}
 }

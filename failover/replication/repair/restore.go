@@ -1,8 +1,9 @@
 package repair
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -19,7 +20,7 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		plan := c.Primary.WithoutWaiting()
 		plan.Source, plan.WaitCount = true, needed
 		return []model.Step{{Kind: model.SetSemiSync, Target: c.PrimaryAddr, SemiSync: plan,
-			Reason: say.RestoreSemiSync(readyWords(len(acknowledgers)))}}
+			Reason: fmt.Sprintf("semi-sync was enabled before the last recovery, and %s", readyWords(len(acknowledgers)))}}
 	}
 	for _, r := range c.DirectReplicas {
 		others := xslices.Filter(acknowledgers, func(o *assess.Server) bool {
@@ -32,12 +33,12 @@ func restoreSettings(c *assess.Cluster) (steps []model.Step) {
 		case todo.Delay > 0:
 			steps = append(steps, model.Step{
 				Kind: model.Repoint, Target: r.Addr, Source: source,
-				Reason:         say.RestoreDelay(r.Addr, todo.Delay),
+				Reason:         fmt.Sprintf("%s had a replication delay of %s before the last recovery", r.Addr, todo.Delay),
 				ChannelOptions: model.ChannelOptions{Delay: todo.Delay},
 			})
 		case todo.Stopped.Receiver:
 			steps = append(steps, model.Step{Kind: model.StopReceiving, Target: r.Addr, Source: source,
-				Reason: say.RestoreStop(r.Addr)})
+				Reason: fmt.Sprintf("the IO thread on %s was stopped before the last recovery, and commits no longer need it", r.Addr)})
 		}
 	}
 	return steps
@@ -55,10 +56,10 @@ func syncingRepairs(c *assess.Cluster) (steps []model.Step) {
 		switch {
 		case isWanted && !s.IsRelaxed() && !hasNothingToRelax(c, s):
 			steps = append(steps, model.Step{Kind: model.RelaxSyncing, Target: s.Addr,
-				Reason: say.RelaxForSwitchover(s.Addr)})
+				Reason: fmt.Sprintf("a switchover waits for %s, which applies faster without syncing", s.Addr)})
 		case !isWanted && s.IsRelaxed():
 			steps = append(steps, model.Step{Kind: model.RestoreSyncing, Target: s.Addr,
-				Reason: say.WasRelaxed(s.Addr)})
+				Reason: fmt.Sprintf("Remora had relaxed the syncing on %s", s.Addr)})
 		}
 	}
 	return steps

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -53,7 +52,7 @@ func rejoinWithoutPrimary(c *assess.Cluster, s *assess.Server, r model.RejoinReq
 	case extra.Empty():
 		return nil, nil
 	case !c.PurgedExtra(s).Empty():
-		return nil, refuse.RejoinWithoutPrimary(s.Addr, c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe())
+		return nil, refuseWithoutPrimary(c, s)
 	case !r.Discard:
 		return nil, refuseDiverged(c, s, extra)
 	}

@@ -2,10 +2,10 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -21,7 +21,8 @@ func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	}
 	if have := c.Unacknowledged(); len(have) > 0 {
 		return []model.Step{{Kind: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
-			Reason: say.AcknowledgementsLost(c.PrimaryAddr, topology.JoinAddrs(have))}}
+			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
+				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
 	isPrimaryInService := c.Primary.Fresh() && c.Primary.IsWritableOrTop() && !c.Primary.IsReplica()
 	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.IsGroupMember() {
@@ -61,7 +62,8 @@ func unblockAppliers(c *assess.Cluster) []model.Step {
 		plan := c.ReplicaSemiSync(r)
 		if r.Fresh() && r.Unmet(plan) != nil && r.Commits.Waiting > 0 && c.Downtime(r.Addr) == nil {
 			return []model.Step{{Kind: model.SetSemiSync, Target: r.Addr, SemiSync: plan,
-				Reason: say.ApplierWaitsForAcknowledgement(r.Addr)}}
+				Reason: fmt.Sprintf("replica %s is not applying transactions: it is also configured as a semi-sync source, "+
+					"so its SQL thread waits for acknowledgements", r.Addr)}}
 		}
 	}
 	return nil
@@ -83,25 +85,29 @@ func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
 		return nil, ""
 	case ready >= want && !isBlocked(c):
 		plan := c.SourceSemiSync(want)
-		return plan, say.PrimarySettingsDiffer(c.PrimaryAddr, c.Primary.Unmet(plan), readyWords(ready))
+		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s",
+			c.PrimaryAddr, c.Primary.Unmet(plan), readyWords(ready))
 	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
 		return nil, ""
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !mayLackAcknowledgers(c):
-		return c.SourceSemiSync(want), say.EnablingDespiteBlocking(c.PrimaryAddr, readyWords(ready))
+		return c.SourceSemiSync(want), fmt.Sprintf("semi-sync is off on primary %s. Remora is turning it on even though commits "+
+			"may block, because `semi_sync.blocked` is set to `wait`. Currently, %s", c.PrimaryAddr, readyWords(ready))
 	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade:
 		return nil, ""
 	case isBlocked(c) && attached < have &&
 		lastsFor(c, BlockedCode, c.PrimaryAddr) >= c.Policy.SemiSync.DegradeAfter.D():
-		change := cmp.Or(say.LoweringWaitCount.When(attached > 0, attached),
-			say.DisablingSemiSync)
-		why := say.Degrading(c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter, change)
+		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
+			"turning off semi-sync")
+		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to `degrade`. "+
+			"Remora is %s, so committed transactions may be lost if the primary fails", c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter,
+			change)
 		if attached == 0 {
 			return &model.SemiSyncPlan{}, why
 		}
 		return c.SourceSemiSync(attached), why
 	case have < ready && ready < want:
 		return c.SourceSemiSync(ready),
-			say.WaitCountCanRise(c.PrimaryAddr, have, readyWords(ready))
+			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", c.PrimaryAddr, have, readyWords(ready))
 	}
 	return nil, ""
 }
@@ -127,17 +133,23 @@ func BlockedResolution(c *assess.Cluster) string {
 	rest := c.Policy.SemiSync.DegradeAfter.D() - lastsFor(c, BlockedCode, c.PrimaryAddr)
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
-		return say.BlockedWithoutPolicy
+		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
+			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
 	case !c.Policy.SemiSync.Manage:
-		return say.BlockedUnmanaged
+		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
 	case c.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return say.BlockedUntilReplicasReturn(say.DoNotShutDown.When(c.Traits.ConfirmsOnShutdown))
+		return fmt.Sprintf("writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`%s",
+			phrase.When(c.Traits.ConfirmsOnShutdown,
+				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful"))
 	case c.RefuseInactive() != nil:
-		return say.WillNotDegrade(c.RefuseInactive().Message)
+		return fmt.Sprintf("writes are blocked until replicas return. Remora will not degrade semi-sync, because %s",
+			c.RefuseInactive().Message)
 	case rest > 0:
-		return say.DegradesIn(phrase.Duration(rest))
+		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing replicas "+
+			"(`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
 	default:
-		return say.DegradesNow
+		return "Remora is about to degrade semi-sync so that commits no longer wait for the missing replicas (`semi_sync.blocked` " +
+			"is set to `degrade`)"
 	}
 }
 
@@ -149,14 +161,15 @@ func WhySemiSyncDiffers(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	}
 	plan := c.ReplicaSemiSync(r)
 	if unmet := r.Unmet(plan); unmet != nil && r.IsDelayed() {
-		return say.DelayedReplicaSettingsDiffer.Reason(r.Addr, unmet)
+		return reason.Newf("settings on replica %s do not match the policy: %s. If this delayed replica is the only one to "+
+			"acknowledge a transaction, a failover must wait until the replication delay has passed", r.Addr, unmet)
 	} else if unmet != nil {
-		return say.ReplicaSettingsDiffer.Reason(r.Addr, unmet)
+		return reason.Newf("settings on replica %s do not match the policy: %s", r.Addr, unmet)
 	}
 	shouldAcknowledge := plan != nil && plan.Replica
 	primaryWaits := c.Primary.Fresh() && c.Primary.Commits.IsEnabled
 	if shouldAcknowledge && primaryWaits && r.Acknowledges(c.PrimaryAddr).Reason == assess.Inactive {
-		return say.ConnectedBeforeSemiSync.Reason(r.Addr)
+		return reason.Newf("replica %s is not acknowledging transactions, because it connected before semi-sync was enabled", r.Addr)
 	}
 	return nil
 }
@@ -194,7 +207,7 @@ func waitsAsSource(c *assess.Cluster, r *assess.Server) bool {
 }
 
 func readyWords(n int) string {
-	return say.ReadyToAcknowledge(phrase.Plural(n, "replica is ready", "replicas are ready"))
+	return fmt.Sprintf("%s to acknowledge commits", phrase.Plural(n, "replica is ready", "replicas are ready"))
 }
 
 func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == assess.Blocked }
@@ -205,8 +218,9 @@ func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == 
 func StalledResolution(c *assess.Cluster) string {
 	have := c.Unacknowledged()
 	if len(have) == 0 {
-		return say.TooFewReceived
+		return "Too few replicas have received the transactions. Check whether the replicas can write their relay logs, " +
+			"and whether a large transaction is in progress"
 	}
-	return say.AlreadyReceived(topology.JoinAddrs(have), say.Unblocking.When(c.RefuseInactive() == nil &&
-		c.Policy.Durability == policy.SemiSync))
+	return fmt.Sprintf("The transactions are already on %s%s", topology.JoinAddrs(have), phrase.When(c.RefuseInactive() == nil &&
+		c.Policy.Durability == policy.SemiSync, ", so Remora is unblocking the waiting commits"))
 }

@@ -1,9 +1,9 @@
 package repair
 
 import (
+	"fmt"
+
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/refuse"
-	"github.com/remora-ha/remora/failover/explain/say"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 )
@@ -20,12 +20,12 @@ func PlanWritable(c *assess.Cluster, allowsLoss bool) (model.Step, *model.Refusa
 		cause = guard.CommandWithLoss
 	}
 	step, no := guard.MakeWritable(c, cause,
-		say.NoOtherWriterOrLoss)
+		"no other server is writable, and none has transactions that the primary may have lost")
 	if no != nil {
 		return model.Step{}, no
 	}
 	if waived := guard.RefuseWritable(c, guard.Command); waived != nil {
-		step.Reason = say.LossAccepted(waived.Message)
+		step.Reason = fmt.Sprintf("an operator accepts that %s", waived.Message)
 	}
 	return guard.Check(c, step, guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: allowsLoss})
 }
@@ -36,11 +36,14 @@ func refuseCommand(c *assess.Cluster) *model.Refusal {
 	case c.Observed:
 		return new(c.RefuseObserved())
 	case c.Intent != nil:
-		return refuse.PrimaryInRecovery(c.PrimaryAddr, c.Intent.Kind, c.Intent.ID)
+		return model.RefuseServer(c.PrimaryAddr, "open_intent", "%s %s is in progress", c.Intent.Kind, c.Intent.ID).
+			Advising("wait for the running recovery to finish")
 	case c.Site.State == model.SiteStandby:
-		return refuse.OpeningInSiteState(c.PrimaryAddr, c.Site.State)
+		return model.RefuseServer(c.PrimaryAddr, "site", "the state of this site is %s", c.Site.State).
+			Advising("see `remora site --help`")
 	case c.Primary.Fresh() && c.Primary.IsWritableOrTop():
-		return refuse.AlreadyWritable(c.PrimaryAddr)
+		return model.RefuseServer(c.PrimaryAddr, "target", "primary %s is already writable", c.PrimaryAddr).
+			Advising("see `remora status`")
 	}
 	return nil
 }
