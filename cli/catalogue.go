@@ -37,7 +37,7 @@ type entry struct {
 }
 
 // about adds the texts of the catalogue.
-func (e entry) about(s catalogue.Subject) entry {
+func (e entry) about(s model.Problem) entry {
 	e.Meaning, e.Reason, e.Remedy = s.Meaning, s.Why, s.Remedy
 	e.anchor = s.Anchor()
 	codes := slices.Compact([]string{s.Finding, s.Check, s.Rule})

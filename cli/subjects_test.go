@@ -9,7 +9,7 @@ import (
 
 func TestEachCodeHasExactlyOneSubject(t *testing.T) {
 	subjects := map[string]int{}
-	for _, s := range catalogue.Subjects() {
+	for _, s := range catalogue.Problems() {
 		for form, code := range map[string]string{"findings": s.Finding, "checks": s.Check, "refusals": s.Rule} {
 			if code != "" {
 				subjects[form+" "+code]++

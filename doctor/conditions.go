@@ -149,7 +149,7 @@ func saying(advice string) adviser {
 }
 
 func adviseConfirmation(c *Cluster, s *Server, _ model.Risk, h *hit) {
-	h.advice.Text = catalogue.WithNames(catalogue.OfCheck(condition.Doubted).Remedy, c.Name, s.Addr)
+	h.advice.Text = model.WithNames(catalogue.OfCheck(condition.Doubted).Remedy, c.Name, s.Addr)
 }
 
 func adviseBinaryLog(_ *Cluster, s *Server, r model.Risk, h *hit) {

@@ -23,7 +23,7 @@ type Check struct {
 }
 
 // Subject returns the meaning and the remedy of the problem.
-func (c *Check) Subject() catalogue.Subject { return catalogue.OfCheck(c.Name) }
+func (c *Check) Subject() model.Problem { return catalogue.OfCheck(c.Name) }
 
 // hit is one place where a check found something.
 type hit struct {
@@ -158,7 +158,7 @@ func asInStatus(check string) func(*Facts, *hits) {
 		for _, c := range f.Clusters {
 			for _, x := range diagnosis.Hits(c.assess(), model.Code(subject.Finding)) {
 				if !c.Policy.Server(x.Server).Ignore {
-					found.at(c.Name, string(x.Server))(diagnostics.Error, catalogue.WithNames(subject.Remedy, c.Name, x.Server),
+					found.at(c.Name, string(x.Server))(diagnostics.Error, model.WithNames(subject.Remedy, c.Name, x.Server),
 						"%s", x.Message)
 				}
 			}

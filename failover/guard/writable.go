@@ -29,14 +29,39 @@ const (
 )
 
 // conditions lists what keeps a server read-only, with the causes to which that applies. Every
-// other cause skips the condition. The first refusal is reported. Two causes have no condition: a
-// rollback only restores the state before the recovery, and a takeover has passed the checks of
-// its command.
+// other cause skips the condition. The first refusal is reported.
+//
+// The other conditions concern a candidate, the order of steps, or the moment of the execution.
+// These functions have them:
+//
+//   - Promotion needs a candidate that no rule forbids, and that has each acknowledged transaction:
+//     failover/replication/promotion/choice.go, Choose.
+//   - Promotion in a failover follows the fence of the proxies, or the durability fence:
+//     failover/replication/plan/durability.go, proxiesToAwait.
+//   - Promotion in a switchover follows the last transaction of the read-only old primary:
+//     failover/replication/plan/switchover.go, handOver.
+//   - Reopening needs a delayed failover, and no other reopening shortly before:
+//     failover/replication/plan/reopen.go, reopenIfStalled.
+//   - Reopening and Cancellation follow the return of the replicas, and a test write:
+//     failover/replication/plan/reopen.go, reopenOldPrimary.
+//   - Rollback and RestartRollback need an old primary that was read, and has lost nothing:
+//     failover/replication/plan/rollback.go, reopen.
+//   - Repair needs a cluster that is neither paused nor observed:
+//     failover/replication/repair/replication.go, openPrimary.
+//   - Command needs new readings of all servers, and an unchanged route:
+//     sidecar/leader/writable.go, trySetWritable.
+//   - SiteSwitch needs a standby that follows its upstream closely:
+//     failover/operation/site.go, RefuseActivation.
+//   - Takeover needs an operator who accepts each risk: failover/operation/site.go, planTakeover.
+//   - SiteSwitch and Takeover follow the end of the relay log: failover/standby/steps.go, open.
+//   - Each cause needs a server whose syncing is not relaxed:
+//     sidecar/leader/runner/executor.go, perform.
 var conditions = []struct {
 	refuse func(*assess.Cluster) *model.Refusal
 	causes []Cause
 }{
 	{refuseReversed, []Cause{Promotion}},
+	{refuseWithoutNeed, []Cause{Command, CommandWithLoss}},
 	{refuseDuringSiteSwitch, []Cause{Repair, Command, CommandWithLoss}},
 	{refuseByPolicy, []Cause{Reopening, RestartRollback, Repair}},
 	{refuseSetOnPurpose, []Cause{Repair}},
@@ -53,8 +78,7 @@ var conditions = []struct {
 }
 
 // RefuseWritable returns why the state of a cluster forbids making a server writable; nil if it
-// does not. A promotion also needs a candidate (promotion.Choose), and its plan fences the old
-// primary first. The executor refuses any server whose syncing is still relaxed.
+// does not.
 func RefuseWritable(c *assess.Cluster, cause Cause) *model.Refusal {
 	for _, x := range conditions {
 		if !slices.Contains(x.causes, cause) {
@@ -92,6 +116,23 @@ func keepReadOnly(c *assess.Cluster, rule, remedy string, why *reason.Reason) *m
 func refuseReversed(c *assess.Cluster) *model.Refusal {
 	if in := c.Intent; in != nil && in.IsReversed() {
 		return keepReadOnly(c, "open_intent", seeStatus, reason.Newf("%s %s %s", in.Kind, in.ID, in.DescribeState()))
+	}
+	return nil
+}
+
+// refuseWithoutNeed returns the reason why the command does not apply in the present state.
+func refuseWithoutNeed(c *assess.Cluster) *model.Refusal {
+	switch {
+	case c.Observed:
+		return new(c.RefuseObserved())
+	case c.Intent != nil:
+		return model.RefuseServer(c.PrimaryAddr, "open_intent", "%s %s is in progress", c.Intent.Kind, c.Intent.ID).
+			Advising("wait for the running recovery to finish")
+	case c.Site.State == model.SiteStandby:
+		return model.RefuseServer(c.PrimaryAddr, "site", "the state of this site is %s", c.Site.State).
+			Advising("see `remora site --help`")
+	case c.Primary.Fresh() && c.Primary.IsWritableOrTop():
+		return model.RefuseServer(c.PrimaryAddr, "target", "primary %s is already writable", c.PrimaryAddr).Advising(seeStatus)
 	}
 	return nil
 }

@@ -2,9 +2,6 @@ package model
 
 import (
 	"slices"
-
-	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Waived are the codes of the rules that a command has listed and a person has confirmed. All other
@@ -43,11 +40,6 @@ func (w Waived) IsMoreThanPostponement() bool {
 	return slices.ContainsFunc(w, func(rule string) bool { return !slices.Contains(postponing, rule) })
 }
 
-// keepingData are the other rules whose waiver cannot lose an acknowledged transaction.
-var keepingData = []string{RuleTooFewReplicas, "binlog_format", "channels", "data_center", "delayed", RuleDowntime,
-	RuleLag, "must_not", "promotion", RuleProxies, "region", "replication_account", RuleSemiSyncPlugin, RuleSources,
-	RuleDoubted, RuleStoppedManually, "users", RuleVersion, RuleWrites}
-
 // Guarantee indicates whether every acknowledged transaction is on the new primary. Each statement
 // about the loss of a recovery comes from it. The zero value guarantees nothing.
 type Guarantee struct {
@@ -63,15 +55,4 @@ func (g Guarantee) And(other Guarantee) Guarantee {
 		return g
 	}
 	return other
-}
-
-// Waiving returns what remains of the guarantee if some rules do not apply.
-func (g Guarantee) Waiving(w Waived) Guarantee {
-	risks := xslices.Filter(w, func(rule string) bool {
-		return !slices.Contains(postponing, rule) && !slices.Contains(keepingData, rule)
-	})
-	if len(risks) == 0 {
-		return g
-	}
-	return g.And(Guarantee{Reason: "an operator has waived rules that protect data: " + phrase.List(risks)})
 }

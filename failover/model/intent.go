@@ -142,13 +142,6 @@ func (i *Intent) Title() string {
 	return phrase.When(i.Waived.IsMoreThanPostponement(), "forced ") + string(i.Kind)
 }
 
-// Waive adds the rules of refusals to Waived, and weakens the guarantee. Copies of the intent stay
-// unchanged.
-func (i *Intent) Waive(refusals ...Refusal) {
-	i.Waived = i.Waived.With(refusals...)
-	i.Guarantee = i.Guarantee.Waiving(i.Waived)
-}
-
 // Continue makes a reversed recovery promote To again.
 func (i *Intent) Continue() {
 	i.CancelledBy = ""

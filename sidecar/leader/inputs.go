@@ -2,17 +2,13 @@ package leader
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
-	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
@@ -79,58 +75,6 @@ func (ctl *Controller) PendingSteps(id string) []model.StepResult {
 
 // DisallowedServers returns the discovered servers that discovery.allow does not allow.
 func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.KeptAway() }
-
-// SetWritable makes the read-only primary writable for an operator, after new readings of all
-// servers.
-func (ctl *Controller) SetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
-	reply, err := ctl.trySetWritable(ctx, r)
-	if errors.Is(err, errRouteChanged) { // usually only the readers have changed
-		reply, err = ctl.trySetWritable(ctx, r)
-	}
-	if errors.Is(err, errRouteChanged) {
-		return reply, api.Refusef("%s: %v; try again", ctl.cluster, err)
-	}
-	return reply, err
-}
-
-var errRouteChanged = errors.New("the routing has just changed")
-
-func (ctl *Controller) trySetWritable(ctx context.Context, r api.WritableRequest) (api.WritableReply, error) {
-	if err := ctl.takeTurnUnlessRecovering(ctx); err != nil {
-		return api.WritableReply{}, err
-	}
-	c, unread := ctl.readAll(ctx, nil)
-	ctl.turn.End()
-	step, no := repair.PlanWritable(c, r.AllowDataLoss)
-	if no == nil && unread != "" && !r.AllowDataLoss {
-		no = new(notRead(unread))
-	}
-	if no != nil {
-		return api.WritableReply{}, &api.RefusedError{Refusals: []model.Refusal{*no},
-			Message: fmt.Sprintf("%s: the primary cannot be made writable: %s", ctl.cluster, no)}
-	}
-	if r.DryRun {
-		return api.WritableReply{Step: step}, nil
-	}
-	res, err := ctl.runner.RunCommand(ctx, step, func() error {
-		if ctl.Ports.Consensus.State().Clusters[ctl.cluster].Route.Epoch != c.Snapshot.Route.Epoch {
-			return errRouteChanged
-		}
-		return nil
-	})
-	switch {
-	case errors.Is(err, errRouteChanged):
-		return api.WritableReply{}, errRouteChanged
-	case errors.Is(err, runner.ErrNotSent):
-		return api.WritableReply{}, api.Refusef("%s: %v", ctl.cluster, err)
-	case err != nil:
-		return api.WritableReply{}, fmt.Errorf("%s: %s may still be read-only: %s", ctl.cluster, step.Target, res.Error)
-	}
-	ctl.Recorder.Add(event.Event{Kind: event.PrimaryWritable, Cluster: ctl.cluster, Server: step.Target, By: r.By,
-		Message: fmt.Sprintf("%s was made writable: %s.", step.Target, step.Reason)})
-	ctl.Evidence.Changed.Notify(ctl.cluster)
-	return api.WritableReply{Step: step}, nil
-}
 
 // Trend returns the lag and the commit time that this leader has measured in the last hour.
 func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.Trend.LastHour(time.Now()) }

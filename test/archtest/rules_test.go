@@ -25,7 +25,8 @@ var rules = []rule{
 		"failover/model/policy " +
 		"failover/model/reason failover/model/topology",
 		tests: "test/scene"},
-	{pkg: "failover/explain/catalogue", pure: true, imports: "failover/model failover/model/phrase failover/model/topology"},
+	{pkg: "failover/explain/catalogue", pure: true,
+		imports: "failover/model failover/model/phrase failover/model/topology failover/replication/promotion"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/explain/condition", pure: true, imports: model + "failover/assess", tests: "test/scene"},
@@ -311,8 +312,8 @@ var rules = []rule{
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
 	{
 		pkg: "test/explore",
-		imports: "api failover/model failover/model/advice failover/model/topology httpapi/access test/judge test/lab " +
-			"test/workload github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync " +
+		imports: "api failover/explain/catalogue failover/model failover/model/advice failover/model/topology httpapi/access " +
+			"test/judge test/lab test/workload github.com/go-mysql-org/go-mysql github.com/go-sql-driver/mysql golang.org/x/sync " +
 			"golang.org/x/sys gopkg.in/yaml.v3",
 		tests: "failover/model/gtid",
 	},

@@ -3,6 +3,7 @@ package archtest_test
 import (
 	"io/fs"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -22,6 +23,19 @@ func TestOnlyTheGuardBuildsTheStepThatMakesAServerWritable(t *testing.T) {
 		})
 		if err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestTheTableOfTheGuardNamesExistingFunctions(t *testing.T) {
+	places := regexp.MustCompile(`(\S+\.go), (\w+)\.`).FindAllStringSubmatch(read(t, "failover/guard/writable.go"), -1)
+	if len(places) == 0 {
+		t.Fatal("the table names no function")
+	}
+	for _, m := range places {
+		file, function := m[1], m[2]
+		if !regexp.MustCompile(`(?m)^func (\(.*?\) )?` + function + `\(`).MatchString(read(t, file)) {
+			t.Errorf("%s has no function %s", file, function)
 		}
 	}
 }

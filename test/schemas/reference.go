@@ -213,7 +213,7 @@ func messagesPage() *page {
 	return p
 }
 
-func (p *page) subject(heading string, s catalogue.Subject, notes ...string) {
+func (p *page) subject(heading string, s model.Problem, notes ...string) {
 	for _, c := range doctor.Catalogue() {
 		if c.Name == s.Check {
 			notes = append(notes, phrase.When(s.Finding != "", "The check is `%s`.", c.Name),

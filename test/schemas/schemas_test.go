@@ -109,7 +109,7 @@ func TestASentenceDescribesEachFieldOfTheAPI(t *testing.T) {
 
 func TestEachMessageLinksToItsSection(t *testing.T) {
 	text := strings.ReplaceAll(strings.ToLower(messagesPage().String()), " ", "-")
-	for _, s := range catalogue.Subjects() {
+	for _, s := range catalogue.Problems() {
 		if n := strings.Count(text, "###-"+s.Anchor()+"\n"); n != 1 {
 			t.Errorf("%d sections have the address %s", n, s.Anchor())
 		}

@@ -1,7 +1,11 @@
 package catalogue
 
-// checks are the subjects that only the doctor checks.
-var checks = []Subject{
+import (
+	"github.com/remora-ha/remora/failover/model"
+)
+
+// checks are the problems that only the doctor checks.
+var checks = []model.Problem{
 	{
 		Check:   "account_limits",
 		Meaning: "max_user_connections is too low for Remora's account.",

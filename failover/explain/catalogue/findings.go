@@ -1,7 +1,12 @@
 package catalogue
 
-// findings are the subjects that only the status reports.
-var findings = []Subject{
+import (
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/promotion"
+)
+
+// findings are the problems that only the status reports.
+var findings = []model.Problem{
 	{
 		Finding: "BinlogConsumer",
 		Meaning: "A program has registered as a replica but does not accept MySQL connections. When the program " +
@@ -298,10 +303,7 @@ var findings = []Subject{
 		Finding: "UnlistedReplicaAcknowledges",
 		Meaning: "The primary has more semi-sync clients than the members explain. Such a client may have the only " +
 			"copy of a commit, so Remora refuses an automatic failover.",
-		Remedy: "Disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: give it a " +
-			"unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
-			"`remora server forget` for that cluster. To ignore the host, add a rule with `ignore: true` to " +
-			"policy.servers.",
+		Remedy: promotion.StrangerRemedy,
 	},
 	{
 		Finding: "UnlistedReplicaLeftBehind",

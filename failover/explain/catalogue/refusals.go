@@ -1,7 +1,11 @@
 package catalogue
 
-// refusals are the subjects that only a refusal names.
-var refusals = []Subject{
+import (
+	"github.com/remora-ha/remora/failover/model"
+)
+
+// refusals are the problems that only a refusal names.
+var refusals = []model.Problem{
 	{
 		Rule:         "acknowledgements",
 		RefusalTitle: "Commits depend on semi-sync acknowledgements from SUBJECT",
@@ -18,7 +22,7 @@ var refusals = []Subject{
 		Effect:  "Remora fences the old primary, and its open transactions are lost",
 	},
 	{
-		Rule: "anti_flap", IsWaivable: true,
+		Rule: "anti_flap", IsWaivable: true, KeepsGuarantee: true,
 		RefusalTitle: "The last failover was too recent",
 		Meaning: "Within the `anti_flap` period, Remora starts no second failover that could lose transactions, " +
 			"and no fourth failover.",
@@ -44,19 +48,6 @@ var refusals = []Subject{
 		Meaning:      "The primary already has all of this server's transactions, so a clone is not needed.",
 		Remedy:       "Run `remora server rejoin CLUSTER SERVER` without --clone.",
 		Command:      "remora server rejoin CLUSTER SERVER",
-	},
-	{
-		Rule: "data_center", IsWaivable: true,
-		RefusalTitle: "SUBJECT is in another data center",
-		Meaning:      "The policy does not allow promoting a server in another data center.",
-		Remedy:       "Set data_center.cross to `last_resort` or `allow` in the policy.",
-	},
-	{
-		Rule: "delayed", IsWaivable: true,
-		RefusalTitle: "SUBJECT is a delayed replica",
-		Meaning:      "The server is configured with a replication delay.",
-		Remedy:       "Remove the replication delay.",
-		Effect:       "SERVER applies its whole relay log, so its delayed data are gone",
 	},
 	{
 		Rule: "divergent", IsWaivable: true,
@@ -94,43 +85,13 @@ var refusals = []Subject{
 			"that can follow it",
 	},
 	{
-		Rule: "empty", IsWaivable: true,
-		RefusalTitle: "SUBJECT has received no transactions from the primary",
-		Meaning:      "The server has not received any transactions from the primary.",
-		Remedy:       "Wait until the server has caught up, or replace its data by rejoining it with --clone.",
-		Effect:       "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
-	},
-	{
-		Rule: "flavor", IsWaivable: true,
-		RefusalTitle: "SUBJECT runs a different database product",
-		Meaning: "The server runs MariaDB in a MySQL cluster, or MySQL in a MariaDB cluster. The other servers " +
-			"would not be able to replicate from it.",
-		Remedy: "Promote another server.",
-		Effect: "the other servers stop replicating, and serve no reads",
-	},
-	{
-		Rule:         "forgotten",
-		RefusalTitle: "SUBJECT has lost part of its GTID history",
-		Meaning: "Some transactions that the server applied are missing from its GTID set. The server's data " +
-			"may have been deleted.",
-		Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`.",
-		Command: "remora server rejoin CLUSTER SERVER --clone",
-	},
-	{
-		Rule: "hook", IsWaivable: true,
+		Rule: "hook", IsWaivable: true, KeepsGuarantee: true,
 		RefusalTitle: "A hook stopped the recovery",
 		Meaning:      "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
 		Remedy: "Check the hook's output with `remora recovery show ID`. To fail over despite the hook, run `remora " +
 			"failover CLUSTER`.",
 		Command: "remora failover CLUSTER",
 		Effect:  "the hooks run, but cannot stop the recovery",
-	},
-	{
-		Rule:         "indirect",
-		RefusalTitle: "SUBJECT is not a direct replica of the primary",
-		Meaning: "The server replicates from another replica. A switchover requires a direct replica of the " +
-			"primary.",
-		Remedy: "Repoint the server to the primary first.",
 	},
 	{
 		Rule: "known_loss", IsWaivable: true,
@@ -159,18 +120,6 @@ var refusals = []Subject{
 		Command: "remora failover CLUSTER",
 	},
 	{
-		Rule: "must_not", IsWaivable: true,
-		RefusalTitle: "The policy forbids promoting SUBJECT",
-		Meaning:      "A rule in policy.servers, or one from `remora server promotion`, forbids the promotion.",
-		Remedy:       "Change the server's promotion rule in `policy.servers`, or with `remora server promotion`.",
-	},
-	{
-		Rule:         "no_replica",
-		RefusalTitle: "SUBJECT does not replicate from the primary",
-		Meaning:      "The server does not replicate from the primary.",
-		Remedy:       "Configure the server as a replica of the primary, even if the primary is dead.",
-	},
-	{
 		Rule:         "older",
 		RefusalTitle: "SUBJECT runs an older version than the primary",
 		Meaning:      "An operation would make a server the primary that has not been upgraded yet.",
@@ -181,21 +130,6 @@ var refusals = []Subject{
 		RefusalTitle: "A recovery is already running",
 		Meaning:      "A recovery is already running in this cluster.",
 		Remedy:       "Wait for the running recovery to finish, or cancel it with `remora recovery cancel CLUSTER`.",
-	},
-	{
-		Rule: "outdated", IsWaivable: true,
-		RefusalTitle: "SUBJECT is missing too many transactions",
-		Meaning: "The server is missing transactions from the primary and is more than lag.max behind. No other " +
-			"replica has these transactions.",
-		Remedy: "Start the old primary. If you force a failover instead, the missing transactions will be lost.",
-		Effect: "transactions that SERVER has not received are lost, and servers that have them cannot follow it",
-	},
-	{
-		Rule:         "position",
-		RefusalTitle: "Without GTIDs, Remora cannot compare SUBJECT with the other replicas",
-		Meaning: "The cluster does not use GTID, and the server's binary log position cannot be compared with " +
-			"those of the other replicas.",
-		Remedy: "Make the server replicate directly from the primary, or enable GTID positioning in the cluster.",
 	},
 	{
 		Rule: "primary", IsWaivable: true,
@@ -213,15 +147,7 @@ var refusals = []Subject{
 		Effect: "later writes of that client exist only on the old primary",
 	},
 	{
-		Rule: "promotion", IsWaivable: true,
-		RefusalTitle: "The promotion of SUBJECT failed",
-		Meaning: "This server could not be promoted during the current recovery, so Remora tries another " +
-			"candidate.",
-		Remedy: "Fix the cause shown in the error.",
-		Effect: "Remora tries SERVER again, and writes stay down while that fails",
-	},
-	{
-		Rule: "primary_downtime", IsWaivable: true,
+		Rule: "primary_downtime", IsWaivable: true, KeepsGuarantee: true,
 		RefusalTitle: "SUBJECT is in downtime",
 		Meaning:      "The primary is in downtime, so Remora does not fail over automatically.",
 		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
@@ -233,12 +159,6 @@ var refusals = []Subject{
 		RefusalTitle: "Reads would have no server",
 		Meaning:      "No other server would answer reads, or the server gets no reads yet.",
 		Remedy:       "Add another replica, or wait until the server gets reads.",
-	},
-	{
-		Rule: "region", IsWaivable: true,
-		RefusalTitle: "SUBJECT is in another region",
-		Meaning:      "The policy does not allow promoting a server in another region.",
-		Remedy:       "Set data_center.cross_region to `last_resort` or `allow` in the policy.",
 	},
 	{
 		Rule:         "replicas",
@@ -254,21 +174,13 @@ var refusals = []Subject{
 		Command:      "remora failover CLUSTER",
 	},
 	{
-		Rule:         "silent_proxy",
-		RefusalTitle: "A silent proxy may not notice the promotion of SUBJECT",
-		Meaning: "A sidecar is not reporting. Its ProxySQL sends writes to the old primary while a majority of the " +
-			"servers confirms that route, and Remora cannot change enough replicas to prevent such a majority.",
-		Remedy: "Start that sidecar (after `remora fleet recover`, first run `remora node reset` there). If you " +
-			"cannot, stop its ProxySQL and run `remora node confirm-fenced NODE`.",
-	},
-	{
 		Rule:         "site",
 		RefusalTitle: "The state of a site does not allow this",
 		Meaning:      "The command needs another state of this site, or of the other one.",
 		Remedy:       "Run `remora status` at both sites, and see docs/optional/standby.md.",
 	},
 	{
-		Rule: "sources", IsWaivable: true,
+		Rule: "sources", IsWaivable: true, KeepsGuarantee: true,
 		RefusalTitle: "The primary replicates from an external source",
 		Meaning: "The primary replicates from a server outside the cluster. A switchover would stop that " +
 			"replication.",
@@ -277,29 +189,12 @@ var refusals = []Subject{
 		Effect: "SERVER does not replicate from the external source",
 	},
 	{
-		Rule: "stopped_manually", IsWaivable: true,
-		RefusalTitle: "The SQL thread on SUBJECT was stopped manually",
-		Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
-			"the next transaction deletes, so Remora does not start the thread.",
-		Remedy: "Start the SQL thread, or choose the server with --to.",
-		Effect: "SERVER applies its whole relay log, so its earlier state is gone",
-	},
-	{
 		Rule:         "target",
 		RefusalTitle: "SUBJECT cannot be the target",
 		Meaning: "The specified server is not a replica or another member of this cluster, or the policy ignores " +
 			"it.",
 		Remedy:  "Choose a server listed by `remora topology`.",
 		Command: "remora topology CLUSTER",
-	},
-	{
-		Rule: "too_few_replicas", IsWaivable: true,
-		RefusalTitle: "SUBJECT would have too few semi-sync replicas",
-		Meaning: "The new primary would have too few semi-sync replicas. Force lowers the wait count, or turns semi-sync " +
-			"off if no replica can follow. Remora restores it when the replicas return.",
-		Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
-			"If it has fewer, add a replica, or change wait_count or durability in the policy.",
-		Effect: "commits wait only for the replicas that follow SERVER, or for none",
 	},
 	{
 		Rule:         "unconfirmed",
@@ -312,15 +207,6 @@ var refusals = []Subject{
 		RefusalTitle: "SUBJECT is not ready for the upgrade",
 		Meaning:      "The server has a setting or an object that the upgrade does not support.",
 		Remedy:       "Correct what the refusal names, or use --force.",
-	},
-	{
-		Rule: "writes", IsWaivable: true,
-		RefusalTitle: "SUBJECT would block writes",
-		Meaning: "Applications would be unable to write to the server because offline_mode or transaction_read_only " +
-			"is ON, a session holds a lock, or there are too many connections.",
-		Remedy: "Fix the cause. If you force the promotion instead, Remora turns off offline_mode and " +
-			"transaction_read_only, and kills the sessions that block writes.",
-		Effect: "Remora changes the settings and ends the sessions that block writes",
 	},
 	{
 		Rule:         "route",
@@ -341,14 +227,6 @@ var refusals = []Subject{
 		Meaning: "The source runs a newer version or a different product, has the same server ID as the replica, has " +
 			"purged binary logs that the replica needs, or replicates from that replica.",
 		Remedy: "Choose another source.",
-	},
-	{
-		Rule: "downtime", IsWaivable: true,
-		RefusalTitle: "SUBJECT is in downtime",
-		Meaning:      "The server is in downtime, so Remora does not promote it.",
-		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
-		Command:      "remora server undrain --downtime-only CLUSTER SERVER",
-		Effect:       "SERVER takes all writes, and the other servers replicate them, and the downtime continues",
 	},
 	{
 		Rule:         "settings",

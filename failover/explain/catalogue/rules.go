@@ -7,20 +7,14 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Rules returns the subjects that a refusal can name, sorted by their rule.
-func Rules() []Subject {
-	list := xslices.Filter(Subjects(), func(s Subject) bool { return s.Rule != "" })
-	slices.SortFunc(list, func(a, b Subject) int { return cmp.Compare(a.Rule, b.Rule) })
+// Rules returns the problems that a refusal can name, sorted by their rule.
+func Rules() []model.Problem {
+	list := xslices.Filter(Problems(), func(s model.Problem) bool { return s.Rule != "" })
+	slices.SortFunc(list, func(a, b model.Problem) int { return cmp.Compare(a.Rule, b.Rule) })
 	return list
-}
-
-// WithNames replaces the placeholders CLUSTER and SERVER.
-func WithNames(text, cluster string, server topology.Addr) string {
-	return strings.ReplaceAll(strings.ReplaceAll(text, "CLUSTER", cluster), "SERVER", server.ShellWord())
 }
 
 // CompleteRefusals gives each refusal the title of its rule, and the command unless it has its own.
@@ -30,7 +24,7 @@ func CompleteRefusals(cluster string, list []model.Refusal) {
 		r.Title = cmp.Or(r.Title, phrase.Title(rule.RefusalTitle, cmp.Or(string(r.Subject), "The server")))
 		hasNames := cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "SERVER"))
 		if r.Command == "" && hasNames && isAdvisedBy(r.Remedy, rule.Command) {
-			r.Command = WithNames(rule.Command, cluster, r.Subject)
+			r.Command = model.WithNames(rule.Command, cluster, r.Subject)
 		}
 	}
 }

@@ -1,7 +1,11 @@
 package catalogue
 
+import (
+	"github.com/remora-ha/remora/failover/model"
+)
+
 // setups are the problems of what operators have put into the proxies.
-var setups = []Subject{
+var setups = []model.Problem{
 	{
 		Finding: "ProxyLacksUser", Check: "proxy_users_differ",
 		Meaning: "A user is missing on one ProxySQL. The doctor also reports users whose passwords or settings differ " +

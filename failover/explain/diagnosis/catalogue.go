@@ -39,7 +39,7 @@ type Problem struct {
 }
 
 // Subject returns the meaning and the remedy of the problem.
-func (p *Problem) Subject() catalogue.Subject { return catalogue.OfFinding(string(p.Code)) }
+func (p *Problem) Subject() model.Problem { return catalogue.OfFinding(string(p.Code)) }
 
 // hit is one place where a problem was found.
 type hit struct {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
@@ -233,7 +234,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 	}
 	to := ch.Best
 	a, cost := advice.Failover.On(to.Addr), "The most recent transactions may be lost"
-	promotion.DescribeOverridden(c.Snapshot.Cluster, to.Addr, to.Refusals)
+	catalogue.DescribeOverridden(c.Snapshot.Cluster, to.Addr, to.Refusals)
 	for _, r := range to.Refusals {
 		cost += ". " + r.Title
 		if promotion.LosesRows(r) { // the first screen may show only the beginning
@@ -370,7 +371,8 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 	case p.Hung:
 		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
 			"serves clients.", readAt(hungProxyPage, p.Node).Saying("send a query through ProxySQL on %s. If it "+
-			"succeeds, only the admin interface is slow", p.Node), advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
+			"succeeds, only the admin interface is slow", p.Node),
+			advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
 	case p.LeaseExpired && p.SidecarProblem != "":
 		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{readAt(emergencyPage+"#damaged-files", p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}

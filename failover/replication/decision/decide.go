@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
@@ -115,7 +116,7 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 	if ch.Best == nil {
 		return nil
 	}
-	loss := ch.ExpectedLoss(c.Guarantee(ch.Best.Server).Waiving(model.Waived{}.With(refusals...)))
+	loss := ch.ExpectedLoss(catalogue.Waiving(c.Guarantee(ch.Best.Server), model.Waived{}.With(refusals...)))
 	for _, part := range condition.PossibleLoss(c, ch.Best.Server) {
 		loss = append(loss, part.Message)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
@@ -18,8 +19,8 @@ func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 		return d
 	}
 	d.Overridden = slices.Concat(d.Overridden, overriddenHooks(c))
-	d.Intent.Waive(d.Overridden...)
-	promotion.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
+	catalogue.Waive(d.Intent, d.Overridden...)
+	catalogue.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
 	for _, r := range d.Overridden {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
 			continue
@@ -97,7 +98,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	changed.LackingErrant = c.LackingErrant(changed.To)
 	changed.Continue()
 	overridden := ch.Overridden
-	changed.Waive(overridden...)
+	catalogue.Waive(&changed, overridden...)
 	overridden = append(overridden, refusalsOfPlan(c, changed)...)
 	if in.Reopening == model.ReopeningStarted {
 		overridden = append(overridden, refuseReplacing(c)...)
@@ -137,7 +138,7 @@ func refuseOverride(c *assess.Cluster) *model.Refusal {
 // target; nothing if force does not change the next stage.
 func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
 	stages := forecast(c, in)
-	in.Waive(model.Refusal{Rule: model.RuleDurability})
+	catalogue.Waive(&in, model.Refusal{Rule: model.RuleDurability})
 	forced := forecast(c, in)
 	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil

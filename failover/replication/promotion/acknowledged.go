@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -91,7 +90,7 @@ func (ch *Choice) refuseUnsure(refuse func(sentence, change string), start strin
 	if v.Strangers != nil && ch.isFirstCheck() {
 		remedy := start // only the primary can show what they have acknowledged
 		if ch.Primary.Fresh() {
-			remedy = phrase.Clause(catalogue.OfFinding("UnlistedReplicaAcknowledges").Remedy)
+			remedy = phrase.Clause(StrangerRemedy)
 		}
 		refuse(v.Strangers.String(), remedy)
 	}
@@ -147,3 +146,9 @@ func (ch *Choice) awaitMore() {
 			ch.Ago(s.ReadAt), rest, phrase.Duration(left), s.Addr).Advising("start %s, or wait", s.Addr).Waivable())
 	}
 }
+
+// StrangerRemedy is the remedy for a semi-sync replica that is not a member of the cluster.
+const StrangerRemedy = "Disable semi-sync on the unknown host, and restart its IO thread. Or make it a member: give it a " +
+	"unique report_host, and list it in discovery.allow. If the host is listed in another cluster, run " +
+	"`remora server forget` for that cluster. To ignore the host, add a rule with `ignore: true` to " +
+	"policy.servers."

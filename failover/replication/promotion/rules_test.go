@@ -1,43 +1,17 @@
-package promotion_test
+package promotion
 
 import (
 	"slices"
-	"strings"
 	"testing"
-
-	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
-func TestEachPromotionRuleBelongsToACheck(t *testing.T) {
-	for _, r := range promotion.PromotionRules {
-		if !slices.ContainsFunc(promotion.PromotionChecks,
-			func(q promotion.PromotionCheck) bool { return q.Name == r.Check }) {
-			t.Errorf("rule %s has no check: %q is not in promotionChecks", r.Name, r.Check)
+func TestEachRuleIsComplete(t *testing.T) {
+	for _, r := range rules {
+		if !slices.ContainsFunc(PromotionChecks, func(q PromotionCheck) bool { return q.Name == r.check }) {
+			t.Errorf("the check %q of the rule %s is not in PromotionChecks", r.check, r.Rule)
 		}
-		if catalogue.OfRule(r.Name).Rule == "" {
-			t.Errorf("rule %s is not in the catalogue", r.Name)
+		if r.IsWaivable != (r.cost != 0) {
+			t.Errorf("the rule %s needs a cost exactly if it is waivable", r.Rule)
 		}
-	}
-}
-
-func TestEachRuleIsExplainedOnce(t *testing.T) {
-	seen := map[string]bool{}
-	for _, r := range catalogue.Rules() {
-		if r.Remedy == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Rule] {
-			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
-		}
-		seen[r.Rule] = true
-	}
-}
-
-func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
-	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
-	catalogue.CompleteRefusals("main", list)
-	if list[0].Title != "[::1]:3306 is in downtime" ||
-		list[0].Command != "remora server undrain --downtime-only main '[::1]:3306'" ||
-		list[1].Command != "remora resume --all" {
-		t.Errorf("%#v", list)
 	}
 }

@@ -223,8 +223,7 @@ func mayRejoinManaged(c *assess.Cluster, s *assess.Server, r model.RejoinRequest
 	case s.Addr == c.PrimaryAddr:
 		return model.RefuseServer(r.Server, "target", "%s is the primary", r.Server).Advising("switch over first")
 	case !c.Primary.Fresh() && !mayRejoinWithoutPrimary(c, s, r):
-		return model.RefuseServer(r.Server, "primary", "Remora cannot compare the server with primary %s, which is unavailable (%s)",
-			c.PrimaryAddr, c.Reach(c.PrimaryAddr).Describe()).Advising("wait until the primary is reachable")
+		return refuseWithoutPrimary(c, s)
 	case !s.Fresh() && s.ReplacedView() != nil:
 		return model.RefuseServer(r.Server, "replaced", "the identity of the server at %s has changed: %s",
 			r.Server, s.ReplacedView().Error).Advising("if you have restored it from a backup of the primary, use --restored")

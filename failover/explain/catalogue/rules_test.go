@@ -1,0 +1,29 @@
+package catalogue_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/model"
+)
+
+func TestEachRuleIsExplainedOnce(t *testing.T) {
+	seen := map[string]bool{}
+	for _, r := range catalogue.Rules() {
+		if r.Remedy == "" || !strings.HasSuffix(r.Meaning, ".") || seen[r.Rule] {
+			t.Errorf("rule without name, meaning or action, or a duplicate: %+v", r)
+		}
+		seen[r.Rule] = true
+	}
+}
+
+func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
+	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
+	catalogue.CompleteRefusals("main", list)
+	if list[0].Title != "[::1]:3306 is in downtime" ||
+		list[0].Command != "remora server undrain --downtime-only main '[::1]:3306'" ||
+		list[1].Command != "remora resume --all" {
+		t.Errorf("%#v", list)
+	}
+}
