@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
 const recoveryHelp = `
@@ -60,7 +60,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 		Long: "Starts a new fleet from this host's copy of the fleet's data (in data_dir).\n" +
 			recoveryHelp, Args: takes(),
 		RunE: func(c *cobra.Command, _ []string) error {
-			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
+			return a.onStoppedNode(func(cfg *config.Config, node *offline.StoppedNode) error {
 				state, err := node.State()
 				if err != nil {
 					return fmt.Errorf("cannot read the ledger: %w", err)
@@ -86,7 +86,7 @@ must not already exist. The backup contains no passwords, and tokens are stored 
 			if len(trusted) > 0 && !keepsTrust { // whoever can change the file could get the passwords
 				state, advice = state.WithoutTrust(), "\nif the trusted servers above are yours, add --keep-trusted-servers"
 			}
-			return a.onStoppedNode(func(_ *config.Config, node *sidecar.StoppedNode) error {
+			return a.onStoppedNode(func(_ *config.Config, node *offline.StoppedNode) error {
 				if err := node.CheckBackup(state); err != nil {
 					return exitWith(exitRefused, fmt.Errorf("nothing was restored, because this node's configuration file does "+
 						"not permit the clusters in %s:\n%w%s", args[0], err, advice))
@@ -121,7 +121,7 @@ func readBackup(file string) (*ledger.State, error) {
 }
 
 // recoverFleet asks for confirmation, and makes this node the first voter of a new fleet.
-func (a *app) recoverFleet(ctx context.Context, node *sidecar.StoppedNode, state *ledger.State, source string,
+func (a *app) recoverFleet(ctx context.Context, node *offline.StoppedNode, state *ledger.State, source string,
 	keep tokenChoice, yes bool) error {
 	const what = "recover the fleet"
 	kept, revoked, err := keep.split(state.Tokens)

@@ -12,13 +12,13 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
 // direct returns the function of a command that needs no sidecar. It gets the cluster in the first
 // argument, or all clusters.
-func (a *app) direct(run func(context.Context, *sidecar.Direct, []string) error) func(*cobra.Command, []string) error {
+func (a *app) direct(run func(context.Context, *offline.Direct, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		file := a.configFile()
 		if file == "" {
@@ -28,7 +28,7 @@ func (a *app) direct(run func(context.Context, *sidecar.Direct, []string) error)
 		if err != nil {
 			return err
 		}
-		d, err := sidecar.NewDirect(&cfg)
+		d, err := offline.NewDirect(&cfg)
 		if err != nil {
 			return withAdvice(err, file, a.secretsError)
 		}
@@ -71,7 +71,7 @@ func (a *app) warn(format string, args ...any) {
 }
 
 // orWithoutLeader adds the flag --without-leader, with which a command runs another function.
-func (a *app) orWithoutLeader(c *cobra.Command, run func(context.Context, *sidecar.Direct, []string) error) {
+func (a *app) orWithoutLeader(c *cobra.Command, run func(context.Context, *offline.Direct, []string) error) {
 	withoutLeader := c.Flags().Bool("without-leader", false,
 		"query the database servers and this host's ProxySQL directly, even if no sidecar is running")
 	for _, other := range []string{"watch", "fix"} {
@@ -88,7 +88,7 @@ func (a *app) orWithoutLeader(c *cobra.Command, run func(context.Context, *sidec
 	}
 }
 
-func (a *app) directStatus(ctx context.Context, d *sidecar.Direct, clusters []string) error {
+func (a *app) directStatus(ctx context.Context, d *offline.Direct, clusters []string) error {
 	s := d.Status(ctx, clusters)
 	return errors.Join(a.give(s, func(p *page) { viewDirectStatus(p, &s) }),
 		exitIf(!s.Availability.Possible.IsNormal(), exitUnhealthy))
@@ -116,7 +116,7 @@ func viewDirectStatus(p *page, s *api.Status) {
 	}
 }
 
-func (a *app) directTopology(ctx context.Context, d *sidecar.Direct, clusters []string) error {
+func (a *app) directTopology(ctx context.Context, d *offline.Direct, clusters []string) error {
 	if len(clusters) != 1 {
 		return fmt.Errorf("there are %d clusters; specify one of %s", len(clusters), strings.Join(clusters, ", "))
 	}
@@ -127,7 +127,7 @@ func (a *app) directTopology(ctx context.Context, d *sidecar.Direct, clusters []
 	return a.give(t, func(p *page) { viewTopology(p, &t) })
 }
 
-func (a *app) directDoctor(ctx context.Context, d *sidecar.Direct, clusters []string) error {
+func (a *app) directDoctor(ctx context.Context, d *offline.Direct, clusters []string) error {
 	done := a.working(ctx, "checking the servers and this host's proxy", doctorTimeout)
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()

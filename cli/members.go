@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
 const (
@@ -232,7 +232,7 @@ the fleet as a new member. Use this command if the node was removed from the fle
 fleet must be running and have a leader. Run the command as the sidecar's user, for example with
 ` + "`sudo -u remora`.", Args: takes(),
 		RunE: func(*cobra.Command, []string) error {
-			return a.onStoppedNode(func(cfg *config.Config, node *sidecar.StoppedNode) error {
+			return a.onStoppedNode(func(cfg *config.Config, node *offline.StoppedNode) error {
 				if !yes {
 					if err := a.confirm("reset "+cfg.Node, fmt.Sprintf("%s will lose its vote and its copy of the fleet's data "+
 						"until it joins the fleet again. Continue? [y/N] ", cfg.Node), "y", "yes"); err != nil {
@@ -252,7 +252,7 @@ fleet must be running and have a leader. Run the command as the sidecar's user, 
 }
 
 // onStoppedNode locks the data directory of this host's voter while `do` runs.
-func (a *app) onStoppedNode(do func(*config.Config, *sidecar.StoppedNode) error) error {
+func (a *app) onStoppedNode(do func(*config.Config, *offline.StoppedNode) error) error {
 	if a.configFile() == "" {
 		return errNoConfig
 	}
@@ -260,7 +260,7 @@ func (a *app) onStoppedNode(do func(*config.Config, *sidecar.StoppedNode) error)
 	if err != nil {
 		return err
 	}
-	node, err := sidecar.OpenStoppedNode(&cfg)
+	node, err := offline.OpenStoppedNode(&cfg)
 	if refused := (*api.RefusedError)(nil); errors.As(err, &refused) {
 		return exitWith(exitRefused, err)
 	} else if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
 // overrideOptions are the options of a command that changes this host's proxy.
@@ -36,7 +36,7 @@ type overridePlan struct {
 func (a *app) proxyCommand() *cobra.Command {
 	command := func(mode topology.Mode, c *cobra.Command) *cobra.Command {
 		o := overrideOptions{mode: mode}
-		c.Args, c.RunE = takes("CLUSTER"), a.direct(func(ctx context.Context, d *sidecar.Direct, clusters []string) error {
+		c.Args, c.RunE = takes("CLUSTER"), a.direct(func(ctx context.Context, d *offline.Direct, clusters []string) error {
 			return a.override(ctx, d, clusters[0], &o)
 		})
 		if mode != topology.Fenced {
@@ -82,7 +82,7 @@ soon as the sidecar connects to a leader.`,
 }
 
 // override checks a change of this host's proxy, asks for confirmation, and makes it.
-func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o *overrideOptions) error {
+func (a *app) override(ctx context.Context, d *offline.Direct, cluster string, o *overrideOptions) error {
 	c := d.Read(ctx, cluster)
 	plan, err := a.planOverride(ctx, d, assess.Of(&c), o)
 	if err != nil {
@@ -116,7 +116,7 @@ func (a *app) override(ctx context.Context, d *sidecar.Direct, cluster string, o
 	return a.done("%s.", plan.Override.String())
 }
 
-func (a *app) planOverride(ctx context.Context, d *sidecar.Direct, c *assess.Cluster, o *overrideOptions) (overridePlan,
+func (a *app) planOverride(ctx context.Context, d *offline.Direct, c *assess.Cluster, o *overrideOptions) (overridePlan,
 	error) {
 	s := &c.Snapshot
 	if len(s.Proxies) == 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
-	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/status"
 )
 
 // TestScreens examines snapshots of real servers again, and compares the first screens. To record
@@ -62,8 +62,8 @@ func examineStored(t *testing.T, file string, change func(*model.Input)) *api.St
 	if c := &x.Status.Clusters[0]; x.Case != nil {
 		change(x.Case)
 		c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
-		sidecar.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
-		c.Servers = sidecar.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
+		status.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
+		c.Servers = status.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
 	}
 	return &x.Status
 }

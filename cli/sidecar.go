@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
@@ -102,7 +103,7 @@ func heapGrowth(clusters int) int { return min(400, max(100, 40_000/max(1, clust
 const checkTimeout = 10 * time.Second
 
 func (a *app) configCommand() *cobra.Command {
-	var offline bool
+	var isOffline bool
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
 		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
@@ -117,10 +118,10 @@ does not change the exit code.`, Args: takes("[FILE]"),
 			if err != nil {
 				return err
 			}
-			return a.checkConfig(c.Context(), cfg.File, &cfg, offline)
+			return a.checkConfig(c.Context(), cfg.File, &cfg, isOffline)
 		},
 	}
-	check.Flags().BoolVar(&offline, "offline", false, "do not connect to the servers")
+	check.Flags().BoolVar(&isOffline, "offline", false, "do not connect to the servers")
 	show := &cobra.Command{
 		Use: "show [FILE]", Short: "Print the configuration, including default values",
 		Long: `Prints the complete configuration, including defaults, as YAML (or as JSON with --json).
@@ -149,22 +150,22 @@ func (a *app) sidecarConfig(args []string) (config.Config, error) {
 var errNoConfig = errors.New("cannot find a readable configuration file\n" +
 	"use `--config FILE` or set REMORA_CONFIG")
 
-func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, offline bool) error {
-	logIns, proxy := []sidecar.LoginCheck{}, ""
-	if !offline {
+func (a *app) checkConfig(ctx context.Context, file string, cfg *config.Config, isOffline bool) error {
+	logIns, proxy := []offline.LoginCheck{}, ""
+	if !isOffline {
 		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 		defer cancel()
 		var err error
-		if proxy, err = sidecar.CheckProxy(ctx, cfg); err != nil {
+		if proxy, err = offline.CheckProxy(ctx, cfg); err != nil {
 			return err
 		}
-		found, err := sidecar.CheckLogins(ctx, cfg)
+		found, err := offline.CheckLogins(ctx, cfg)
 		if err != nil {
 			return err
 		}
 		logIns = append(logIns, found...)
 	}
-	data := sidecar.CheckData(cfg)
+	data := offline.CheckData(cfg)
 	refused := slices.ContainsFunc(logIns, isRefused) || data.Error != ""
 	err := a.give(map[string]any{"ok": !refused, "file": file, "log_ins": logIns, "proxysql_error": proxy, "data_dir": data,
 		"exposed_secrets": cfg.ExposedSecrets(), "warnings": append([]string{}, configWarnings(cfg)...)}, func(p *page) {

@@ -11,13 +11,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
 // viewVerdictOfCheck shows the result of `remora config check` for a valid file.
-func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxyError string, data sidecar.DataCheck) {
-	failed := func(l sidecar.LoginCheck) bool { return l.Error != "" }
+func viewVerdictOfCheck(p *page, file string, logIns []offline.LoginCheck, proxyError string, data offline.DataCheck) {
+	failed := func(l offline.LoginCheck) bool { return l.Error != "" }
 	switch {
 	case data.Error != "":
 		p.row(0, cell{"Failed:", bad}, file+" is valid, but this version cannot start with the data of this node.")
@@ -42,7 +42,7 @@ func viewVerdictOfCheck(p *page, file string, logIns []sidecar.LoginCheck, proxy
 
 // isRefused reports whether Remora cannot log in to a server, or will not be able to after that
 // server restarts.
-func isRefused(l sidecar.LoginCheck) bool { return l.Refused+l.Unsupported != "" || l.Denied }
+func isRefused(l offline.LoginCheck) bool { return l.Refused+l.Unsupported != "" || l.Denied }
 
 // viewConfig summarizes a valid configuration.
 func viewConfig(p *page, c *config.Config) {
@@ -116,7 +116,7 @@ func configWarnings(c *config.Config) (list []string) {
 }
 
 // viewLogIns shows the result of the test logins.
-func viewLogIns(p *page, logIns []sidecar.LoginCheck) {
+func viewLogIns(p *page, logIns []offline.LoginCheck) {
 	if len(logIns) == 0 {
 		return
 	}

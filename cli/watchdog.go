@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/internal/host"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
@@ -52,7 +52,7 @@ func (a *app) configureWatchdog(cfg *proxy.WatchdogConfig, given func(option str
 		if completeWatchdog(cfg, &file, given); file.Lease.File == "" {
 			return errors.New("the sidecar writes no lease file, so the watchdog would block writes; set lease.file")
 		}
-		cfg.Confirmer, err = sidecar.NewConfirmer(&file)
+		cfg.Confirmer, err = offline.NewConfirmer(&file)
 	}
 	if err != nil {
 		log.Error("cannot read the configuration", "error", err,

@@ -17,7 +17,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		f := newFollower()
 		var hangs atomic.Bool
 		answers := make(chan struct{})
-		f.local.Acknowledged = proxy.NewAcknowledged(func(map[string]topology.Route) error {
+		f.Local.Acknowledged = proxy.NewAcknowledged(func(map[string]topology.Route) error {
 			if hangs.Load() {
 				<-answers
 			}
@@ -30,7 +30,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		hangs.Store(true)
 		f.begin(t, model.KindFailover)
 		after(2 * time.Second)
-		told := f.local.States.All()["main"]
+		told := f.Local.States.All()["main"]
 		if f.proxy.Routes() != topology.Fenced {
 			t.Errorf("the proxy is %s: a disk that hangs held up the fence", f.proxy.Routes())
 		}
@@ -40,7 +40,7 @@ func TestAnEpochIsAcknowledgedOnlyWhenItIsOnDisk(t *testing.T) {
 		hangs.Store(false)
 		close(answers)
 		after(time.Second)
-		if told = f.local.States.All()["main"]; told.Epoch != f.raft.State().Clusters["main"].Intent.Epoch {
+		if told = f.Local.States.All()["main"]; told.Epoch != f.raft.State().Clusters["main"].Intent.Epoch {
 			t.Errorf("when the disk answers the leader is told epoch %d: %q", told.Epoch, told.Error)
 		}
 	})
@@ -50,7 +50,7 @@ func TestNothingOlderThanWhatWasAcknowledgedIsRouted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		// from the previous process and a ledger that was lost
-		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 50})
+		f.Local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 50})
 		f.start(t)
 		f.routed(t)
 		<-time.After(time.Second)

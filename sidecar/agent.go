@@ -17,10 +17,13 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/checkup"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/proxy"
 	"github.com/remora-ha/remora/sidecar/reporting"
+	"github.com/remora-ha/remora/sidecar/router"
 )
 
 // Voters are the voters of a fleet as an agent reaches them. addr is the host:port of an API.
@@ -49,13 +52,13 @@ type agentIdentity struct {
 // Agent is the process of a node that only manages its ProxySQL. It gets its routes and its lease
 // from the leader. Create it with NewAgent and run it with Run.
 type Agent struct {
-	*router
+	*router.Router
 	// IsSupervised is true if the proxy cannot outlive this process, so that the leader may remove
 	// the agent when it is silent. Set it before Run.
 	IsSupervised bool
 
 	cfg           config.Config
-	ports         Ports
+	ports         external.Ports
 	voters        Voters
 	log           *slog.Logger
 	version       string
@@ -80,7 +83,7 @@ type Agent struct {
 }
 
 // NewAgent returns an Agent. It creates its identity if the disk has none. Run closes the ports.
-func NewAgent(cfg config.Config, ports Ports, voters Voters, log *slog.Logger, version string) (*Agent, error) {
+func NewAgent(cfg config.Config, ports external.Ports, voters Voters, log *slog.Logger, version string) (*Agent, error) {
 	cfg.EnableReload()
 	a := &Agent{cfg: cfg, ports: ports, voters: voters, log: log, version: version, hasLeft: make(chan struct{})}
 	if ports.Disk == nil || ports.Disk.Load(agentFile, &a.identity) != nil || a.identity.Secret == "" {
@@ -100,7 +103,7 @@ func NewAgent(cfg config.Config, ports Ports, voters Voters, log *slog.Logger, v
 	a.reloader = &reloader{cfg: &cfg, log: log}
 	a.cfg.Node = peer.AgentName(cfg.Node, a.identity.Secret)
 	a.mirror = newMirror(a.cfg.Node)
-	a.router = newRouter(&a.cfg, &a.ports, a.mirror,
+	a.Router = router.New(&a.cfg, &a.ports, a.mirror,
 		func(cluster string) []topology.Addr { return a.mirror.State().Clusters[cluster].Servers }, log)
 	a.reloader.specs = a.Specs
 	return a, nil
@@ -113,15 +116,15 @@ func (a *Agent) Name() string { return a.cfg.Node }
 // after that, unless Leave was called.
 func (a *Agent) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	a.start(ctx, &loops, &a.ports, func(_, _ *ledger.State, _ []string) {})
+	a.Start(ctx, &loops, &a.ports, func(_, _ *ledger.State, _ []string) {})
 	sender := &reporting.Sender{
-		Config: &a.cfg, Started: a.local.Started, Lease: a.lease, Proxies: &a.local.States.Changed, Log: a.log,
+		Config: &a.cfg, Started: a.Local.Started, Lease: a.Lease, Proxies: &a.Local.States.Changed, Log: a.log,
 		Leader: func() (string, bool) { return a.target(), true }, Alive: func() { noteAlive(&a.alive) },
 		QuietUntil: a.quietUntil.Load,
 		Describe: func() peer.Report {
-			h := a.describe()
+			h := a.Describe()
 			h.Version, h.Notices = a.version, a.reloader.notices()
-			if trouble := a.diskHealth.trouble(time.Now()); trouble != "" {
+			if trouble := a.DiskHealth.Trouble(time.Now()); trouble != "" {
 				h.Problems = []string{trouble}
 			}
 			for cluster, p := range h.Proxies {
@@ -158,8 +161,8 @@ func (a *Agent) Run(ctx context.Context) {
 func (a *Agent) Leave(ctx context.Context) error {
 	drainTime, timeout := a.cfg.Current().ProxySQL.DrainTime, a.cfg.Agent.LeaveTimeout
 	a.closesWithin.Store(new(drainTime + timeout))
-	a.isStopping.Store(true)
-	a.local.States.Changed.Notify() // sends a report, in case this process is killed early
+	a.IsStopping.Store(true)
+	a.Local.States.Changed.Notify() // sends a report, in case this process is killed early
 	async.Sleep(ctx, drainTime.D())
 	ctx, cancel := context.WithTimeout(ctx, timeout.D())
 	defer cancel()
@@ -168,14 +171,14 @@ func (a *Agent) Leave(ctx context.Context) error {
 			a.log.Warn("clients not disconnected", "effect", "their running statements may fail", "error", err)
 		}
 	}
-	a.close()
+	a.Close()
 	select {
 	case <-a.hasLeft:
 		a.mu.Lock()
 		identity := a.identity
 		a.mu.Unlock()
 		identity.HasLeft = true
-		return a.save(ctx, agentFile, identity)
+		return a.Save(ctx, agentFile, identity)
 	case <-ctx.Done():
 		if a.IsSupervised {
 			return errors.New("the agent could not leave the fleet in time; see docs/optional/agents.md#automatic-removal")
@@ -187,7 +190,7 @@ func (a *Agent) Leave(ctx context.Context) error {
 }
 
 // Health is like [Sidecar.Health].
-func (a *Agent) Health() (alive, ready error) { return hung(&a.alive), a.unready() }
+func (a *Agent) Health() (alive, ready error) { return hung(&a.alive), a.Unready() }
 
 // target returns the address of the voter to ask. That is the leader, unless it did not answer.
 func (a *Agent) target() string {
@@ -226,10 +229,10 @@ func (a *Agent) send(ctx context.Context, addr string, h peer.Report) (peer.Agen
 	default:
 	}
 	report := peer.AgentReport{Position: a.position(&a.prepared), Report: h, Clusters: a.identity.Clusters,
-		Leaves: h.IsDrained && a.isStopping.Load(), RemoveAfter: a.removeAfter()}
+		Leaves: h.IsDrained && a.IsStopping.Load(), RemoveAfter: a.removeAfter()}
 	isNextInReply := a.isNextInReply.Load()
 	if isNextInReply { // the reply must still renew the lease in its first half
-		report.Wait = topology.Duration(max(0, a.lease.Left()-a.cfg.Lease.TTL.D()*11/20))
+		report.Wait = topology.Duration(max(0, a.Lease.Left()-a.cfg.Lease.TTL.D()*11/20))
 	}
 	reply, err := a.voters(addr).SubmitAgentReport(ctx, report)
 	if isNextInReply {
@@ -274,7 +277,7 @@ func (a *Agent) awaitRoutes(ctx context.Context, loops *sync.WaitGroup) {
 			err = a.take(ctx, loops, routes)
 		} else if time.Since(failedAt) > interval && async.Sleep(ctx, interval/10) {
 			failedAt = time.Now()
-			a.local.States.Changed.Notify() // the report tells the leader that this agent still runs
+			a.Local.States.Changed.Notify() // the report tells the leader that this agent still runs
 		}
 		needsReply, isCalm = err != nil || a.isNextInReply.Load(), !concernsRecovery(routes)
 	}
@@ -343,12 +346,12 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 	}
 	if known := a.mirror.State().Fleet; known != routes.Fleet && routes.Specs != nil {
 		if known != "" {
-			a.lease.Reset()
+			a.Lease.Reset()
 		}
 		if len(routes.Retired) > 0 {
 			a.identity.Retired = routes.Retired
 			identity := a.identity
-			loops.Go(func() { _ = a.save(ctx, agentFile, identity) }) // repeated at the next start
+			loops.Go(func() { _ = a.Save(ctx, agentFile, identity) }) // repeated at the next start
 		}
 	}
 	if routes.Quiet > 0 {
@@ -370,20 +373,20 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 	for cluster, h := range routes.HoldWrites {
 		if a.held[cluster] != h.ID {
 			a.held = withEntry(a.held, cluster, h.ID)
-			loops.Go(func() { a.local.Hold(ctx, cluster, h.Epoch, h.For.D()) })
+			loops.Go(func() { a.Local.Hold(ctx, cluster, h.Epoch, h.For.D()) })
 		}
 	}
 	return nil
 }
 
 func (a *Agent) prepare(ctx context.Context, cluster, id string) {
-	if err := a.local.Prepare(ctx, cluster); err != nil {
+	if err := a.Local.Prepare(ctx, cluster); err != nil {
 		a.log.Warn("cannot prepare proxy for switchover", "cluster", cluster, "error", err)
 	}
 	a.mu.Lock()
 	a.prepared = withEntry(a.prepared, cluster, id)
 	a.mu.Unlock()
-	a.local.States.Changed.Notify() // sends a report
+	a.Local.States.Changed.Notify() // sends a report
 }
 
 func withEntry(m map[string]string, key, value string) map[string]string {
@@ -442,4 +445,15 @@ func (m *mirror) update(r peer.Routes) {
 	maps.Copy(next.Clusters, r.Clusters)
 	close(m.changed)
 	m.state, m.changed = &next, make(chan struct{})
+}
+
+// sendSetups runs until ctx ends.
+func (a *Agent) sendSetups(ctx context.Context) {
+	a.mu.Lock()
+	secret := a.identity.Secret
+	a.mu.Unlock()
+	checkup.SendSetups(ctx, &a.cfg, a.ports.ProxySetup, func(ctx context.Context, r peer.SetupReport) (peer.SetupReply, error) {
+		r.Node, r.Secret = a.cfg.Node, secret
+		return a.ports.SetupClient(a.target()).SubmitSetup(ctx, r)
+	})
 }

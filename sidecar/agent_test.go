@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/reporting"
 	"github.com/remora-ha/remora/test/fake"
@@ -55,7 +56,7 @@ func newAgentFleet(t *testing.T, agents int) *agentFleet {
 	for i := range agents {
 		own, proxy := config.Default(), &fake.Proxy{}
 		own.Node, own.Role, own.Join = fmt.Sprint("pod-", i), "agent", []string{"n1:1", "n2:1"}
-		a, err := NewAgent(own, Ports{Proxy: proxy}, func(addr string) Voter { return voterAt{f, addr} }, log, "test")
+		a, err := NewAgent(own, external.Ports{Proxy: proxy}, func(addr string) Voter { return voterAt{f, addr} }, log, "test")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -167,8 +167,8 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	}
 	d := startDaemon(t, l)
 	f := newFollower()
-	f.cfg.ProxySQL.Timeout = topology.Duration(5 * time.Second) // a busy host must not look like a hung proxy
-	f.ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
+	f.Settings.ProxySQL.Timeout = topology.Duration(5 * time.Second) // a busy host must not look like a hung proxy
+	f.Ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
 		Password: lab.AdminUser.Password, Timeout: 5 * time.Second},
 		slog.New(slog.DiscardHandler), func() {
 			select {
@@ -197,7 +197,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 		return n
 	}
 	applied := func(mode topology.Mode) bool {
-		p := f.local.States.All()["main"]
+		p := f.Local.States.All()["main"]
 		return p.Mode == mode && p.Epoch == f.raft.State().Clusters["main"].Desired().Epoch && p.Error == ""
 	}
 	fake.Await(t, "the first write", func() bool { return applied(topology.Open) && d.write() == nil })
@@ -237,7 +237,7 @@ func TestAProxyThatItsAngelRestartsRoutesNothingByItself(t *testing.T) {
 	// Without a lease nothing may set the writer hostgroup online again.
 	f.peer.Set(false)
 	fake.Await(t, "the fence", func() bool {
-		return f.local.States.All()["main"].Mode == topology.Fenced &&
+		return f.Local.States.All()["main"].Mode == topology.Fenced &&
 			d.write() != nil
 	})
 	before = rows()
@@ -268,7 +268,7 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 		Password: lab.AdminUser.Password, Timeout: 5 * time.Second}, nil, nil)
 	f := newFollower()
 	_, err = admin.Apply(t.Context(), topology.Route{Cluster: "main", Epoch: 400, Writer: topology.MustParseAddr(s.Addr),
-		Mode: topology.Open}, f.cfg.Clusters["main"].Hostgroups)
+		Mode: topology.Open}, f.Settings.Clusters["main"].Hostgroups)
 	lab.Must(t, err)
 	db := open(p.ClientAddr, lab.AppUser, "lab")
 	defer db.Close()
@@ -277,13 +277,13 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	_, err = tx.ExecContext(t.Context(), "INSERT INTO t VALUES (NULL)")
 	lab.Must(t, err)
 
-	f.cfg.ProxySQL.Timeout = topology.Duration(5 * time.Second)
+	f.Settings.ProxySQL.Timeout = topology.Duration(5 * time.Second)
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	lab.Must(t, err)
 	defer log.Close()
-	f.ports.Proxy, f.log = admin, slog.New(slog.NewTextHandler(log, nil))
+	f.Ports.Proxy, f.Log = admin, slog.New(slog.NewTextHandler(log, nil))
 	f.build()
-	f.lease.Inherit(f.ports.Clock().Boot + time.Hour) // a missing lease would fence it too
+	f.Lease.Inherit(f.Ports.Clock().Boot + time.Hour) // a missing lease would fence it too
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- f.Run(ctx) }()
@@ -294,7 +294,7 @@ func TestAProxyWithTheWriterOfALostLedgerIsFenced(t *testing.T) {
 	f.routed(t)
 	fake.Await(t, "a fence that is explained", func() bool {
 		logged, _ := os.ReadFile(log.Name())
-		return f.local.States.Of("main").Mode == topology.Fenced &&
+		return f.Local.States.Of("main").Mode == topology.Fenced &&
 			regexp.MustCompile(`"proxy fenced".*epoch 400.* writer=`+s.Addr).Match(logged)
 	})
 	if tx.Commit() == nil {
@@ -312,10 +312,10 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 	d := startDaemon(t, l)
 	f := newFollower()
 	cutoff, err := proxy.NewCutoff([]config.Cutoff{{Method: config.Stop, PIDFile: d.pidFile,
-		Timeout: topology.Duration(10 * time.Second)}}, d.admin, "", f.log)
+		Timeout: topology.Duration(10 * time.Second)}}, d.admin, "", f.Log)
 	lab.Must(t, err)
-	f.ports.Cutoff = cutoff
-	f.ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
+	f.Ports.Cutoff = cutoff
+	f.Ports.Proxy = proxysql.New(proxysql.Config{Addr: d.admin, User: lab.AdminUser.Name,
 		Password: lab.AdminUser.Password}, nil, nil)
 	f.build()
 	ctx, stop := context.WithCancel(context.Background())
@@ -328,7 +328,7 @@ func TestAFailoverGoesOnPastAFrozenProxy(t *testing.T) {
 		}
 	}()
 	f.routed(t)
-	told := func() topology.Proxy { return f.local.States.All()["main"] }
+	told := func() topology.Proxy { return f.Local.States.All()["main"] }
 	fake.Await(t, "the route", func() bool { return told().Mode == topology.Open && told().Epoch > 0 })
 	child := d.child(t)
 	if err := syscall.Kill(child, syscall.SIGSTOP); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/sidecar/checkup"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
@@ -106,20 +107,20 @@ func (p proxyOf) FixProxy(ctx context.Context, fix diagnostics.Fix) error {
 // holds client connections for only 10 s.
 func leaderWithProblems(t *testing.T) (follower, *problemFleet) {
 	f := newFollower()
-	cfg := f.cfg.Clusters["main"]
+	cfg := f.Settings.Clusters["main"]
 	cfg.Policy.Durability = policy.SemiSync
-	f.cfg.Clusters["main"] = cfg
+	f.Settings.Clusters["main"] = cfg
 	p := &problemFleet{Servers: fake.SlowServers(0), sync: map[topology.Addr]string{fake.A: "0", fake.B: "1"},
 		hold: map[string]string{"n1": "20000", "n2": "10000", "n3": "20000"}}
-	f.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: p, Examiner: p} }
-	f.ports.ProxyExaminer = proxyOf{p, "n1"}
-	f.ports.NodeClient = func(addr string) leader.NodeClient { return proxyOf{p, strings.TrimSuffix(addr, ":1")} }
-	f.ports.Disk = &hungDisk{}
-	f.raft.Follow(&f.cfg)
+	f.Ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: p, Examiner: p} }
+	f.Ports.ProxyExaminer = proxyOf{p, "n1"}
+	f.Ports.NodeClient = func(addr string) leader.NodeClient { return proxyOf{p, strings.TrimSuffix(addr, ":1")} }
+	f.Ports.Disk = &hungDisk{}
+	f.raft.Follow(&f.Settings)
 	f.build()
 	f.raft.LeaderIs("n1")
 	f.routed(t)
-	f.setTerm(f.newTerm(1))
+	f.SetTerm(f.newTerm(1))
 	return f, p
 }
 
@@ -162,14 +163,14 @@ func TestExaminingAndFixing(t *testing.T) {
 // Otherwise anybody with the role read could take the CPU time that leases need.
 func TestFewUsersExamineTheFleetAtTheSameTime(t *testing.T) {
 	f, _ := leaderWithProblems(t)
-	for range maxReports {
-		f.examiner.reports <- struct{}{}
+	for range checkup.MaxReports {
+		f.Examiner.Reports <- struct{}{}
 	}
 	var refused *api.RefusedError
 	if _, err := f.Examine(t.Context(), ""); !errors.As(err, &refused) {
 		t.Errorf("another examination: %v", err)
 	}
-	<-f.examiner.reports
+	<-f.Examiner.Reports
 	for range 2 {
 		if _, err := f.Examine(t.Context(), ""); err != nil {
 			t.Error(err)
@@ -181,10 +182,10 @@ func TestFewUsersExamineTheFleetAtTheSameTime(t *testing.T) {
 // again.
 func TestAFixExaminesTheSameClustersAgain(t *testing.T) {
 	f, _ := leaderWithProblems(t)
-	other := f.cfg.Clusters["main"]
+	other := f.Settings.Clusters["main"]
 	other.Policy.Switchover.Timeout = topology.Duration(time.Minute)
-	f.cfg.Clusters["alpha"] = other
-	f.setTerm(f.newTerm(1))
+	f.Settings.Clusters["alpha"] = other
+	f.SetTerm(f.newTerm(1))
 	r, err := f.Examine(t.Context(), "main")
 	if err != nil || len(r.Fixes()) != 2 {
 		t.Fatalf("%v: %+v", err, r)
@@ -209,7 +210,8 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 		proxy  string // expected error for the proxy
 	}{
 		"a recovery is open": {func(f follower, _ *problemFleet) { f.begin(t, model.KindSwitchover) }, "a recovery is running", ""},
-		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed", "SUPER is needed"},
+		"the server refuses": {func(_ follower, p *problemFleet) { p.fails = errors.New("SUPER is needed") }, "SUPER is needed",
+			"SUPER is needed"},
 		"it leads no more": {func(f follower, _ *problemFleet) { f.raft.VerifyError = errors.New("deposed") },
 			"may no longer be the leader", "may no longer be the leader"},
 	} {
@@ -239,7 +241,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 	old := &doctor.Facts{Clusters: []doctor.Cluster{{Name: "main", Writer: fake.B}}}
 	fix := diagnostics.Fix{Cluster: "main", Server: fake.A, Settings: []model.Setting{{Method: model.SetGlobal,
 		Name: "sync_binlog", Value: "1"}}}
-	if err := g.leading().ApplyFix(t.Context(), fix, old); err == nil ||
+	if err := g.Leading().ApplyFix(t.Context(), fix, old); err == nil ||
 		!strings.Contains(err.Error(), "the primary of main has changed") || len(p.repaired) > 0 {
 		t.Errorf("after a switchover: %v, %v", err, p.repaired)
 	}
@@ -256,11 +258,11 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 func TestAnExaminationListsNodesThatDoNotAnswer(t *testing.T) {
 	f, p := leaderWithProblems(t)
 	p.gone = "n3"
-	f.setTerm(nil)
+	f.SetTerm(nil)
 	f.raft.LeaderIs("")
-	free := f.ports.Disk.(*hungDisk).hang()
+	free := f.Ports.Disk.(*hungDisk).hang()
 	defer free()
-	f.ports.Stores = []publish.Store{{Name: "east", Agents: []publish.Agent{&fake.Store{Denies: true}}}}
+	f.Ports.Stores = []publish.Store{{Name: "east", Agents: []publish.Agent{&fake.Store{Denies: true}}}}
 	r, err := f.Examine(t.Context(), "main")
 	if err != nil {
 		t.Fatal(err)
@@ -277,20 +279,21 @@ func TestAnExaminationListsNodesThatDoNotAnswer(t *testing.T) {
 // The digests show which settings differ. They contain no secrets and no settings of a single host.
 func TestSettingsOfNodesAreCompared(t *testing.T) {
 	f := newFollower()
-	before := f.examiner.settings()
-	f.cfg.MySQL.Password = config.Secret{Env: "OTHER"}
-	f.cfg.Node, f.cfg.DataDir, f.cfg.ProxySQL.Admin, f.cfg.API.Listen, f.cfg.Lease.File = "n2", "/x", "127.0.0.1:1", ":1",
+	before := f.Examiner.SettingDigests()
+	f.Settings.MySQL.Password = config.Secret{Env: "OTHER"}
+	f.Settings.Node, f.Settings.DataDir, f.Settings.ProxySQL.Admin, f.Settings.API.Listen, f.Settings.Lease.File = "n2", "/x",
+		"127.0.0.1:1", ":1",
 		"/y"
-	slices.Reverse(f.cfg.Nodes)
-	for part, digest := range f.examiner.settings() {
+	slices.Reverse(f.Settings.Nodes)
+	for part, digest := range f.Examiner.SettingDigests() {
 		if before[part] != digest {
 			t.Errorf("%s differs", part)
 		}
 	}
-	f.cfg.Commands = map[string]string{"page": "true"}
-	f.cfg.Lease.TTL++
+	f.Settings.Commands = map[string]string{"page": "true"}
+	f.Settings.Lease.TTL++
 	var differ []string
-	for part, digest := range f.examiner.settings() {
+	for part, digest := range f.Examiner.SettingDigests() {
 		if before[part] != digest {
 			differ = append(differ, part)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/proxy"
@@ -43,7 +44,7 @@ func newFollowerIn(mode policy.Mode) follower {
 		broke: make(chan struct{}, 1)}
 	f.peer.Index = func() uint64 { return f.raft.State().Index }
 	f.raft.Follow(&cfg)
-	f.Sidecar = New(cfg, Ports{
+	f.Sidecar = New(cfg, external.Ports{
 		Prober: func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View {
 				return topology.View{Observer: "n1", Server: addr, At: time.Now(), Reach: topology.Answered,
@@ -69,7 +70,7 @@ func (f follower) routed(t *testing.T) {
 // time pass.
 func (f follower) start(t *testing.T) (after func(time.Duration)) {
 	t.Helper()
-	f.raft.Follow(&f.cfg)
+	f.raft.Follow(&f.Settings)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- f.Run(ctx) }()

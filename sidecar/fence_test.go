@@ -43,7 +43,7 @@ func frozen(t *testing.T, cut proxy.CutoffResult,
 		f := newFollower()
 		p := &fake.FrozenProxy{Proxy: f.proxy}
 		l := &fakeCutoff{Proxy: f.proxy, cut: cut}
-		f.ports.Proxy, f.ports.Cutoff = p, l
+		f.Ports.Proxy, f.Ports.Cutoff = p, l
 		f.build()
 		after := f.start(t)
 		f.opened(t, after)
@@ -75,13 +75,13 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			if f.made() != "" {
 				t.Errorf("nothing is to be fenced, and it was: %s", f.made())
 			}
-			if told := f.local.States.All()["main"]; !told.Hung {
+			if told := f.Local.States.All()["main"]; !told.Hung {
 				t.Errorf("the leader is not told: %+v", told)
 			}
 			f.begin(t, model.KindFailover)
 			epoch := f.raft.State().Clusters["main"].Intent.Epoch
-			after(4 * f.cfg.ProxySQL.Timeout.D())
-			told := f.local.States.All()["main"]
+			after(4 * f.Settings.ProxySQL.Timeout.D())
+			told := f.Local.States.All()["main"]
 			if f.made() != "cut main from a:3306 and b:3306" || !told.Satisfies(epoch) || told.CutoffMethod != "packet filter" ||
 				told.Epoch >= epoch {
 				t.Errorf("%s; the leader is told %+v", f.made(), told)
@@ -96,7 +96,7 @@ func TestAFrozenProxyIsCutOffForAFailover(t *testing.T) {
 			if f.made() != "apply, release" {
 				t.Errorf("when it answers: %s", f.made())
 			}
-			if told := f.local.States.All()["main"]; told.CutoffMethod != "" || told.Epoch != epoch || told.Hung {
+			if told := f.Local.States.All()["main"]; told.CutoffMethod != "" || told.Epoch != epoch || told.Hung {
 				t.Errorf("the leader is told %+v", told)
 			}
 		})
@@ -110,13 +110,13 @@ func TestAHungProxyKeepsItsAcknowledgedRoute(t *testing.T) {
 			epoch := f.raft.State().Clusters["main"].Route.Epoch
 			p.Freeze(true)
 			after(5 * time.Second)
-			if told := f.local.States.All()["main"]; !told.Hung || told.Epoch >= epoch || !told.Satisfies(epoch) ||
+			if told := f.Local.States.All()["main"]; !told.Hung || told.Epoch >= epoch || !told.Satisfies(epoch) ||
 				told.Satisfies(epoch+1) {
 				t.Errorf("of a proxy that hangs at epoch %d the leader is told %+v", epoch, told)
 			}
-			f.local.ConnectionLost.Notify()
+			f.Local.ConnectionLost.Notify()
 			after(5 * time.Second)
-			if told := f.local.States.All()["main"]; told.Satisfies(epoch) {
+			if told := f.Local.States.All()["main"]; told.Satisfies(epoch) {
 				t.Errorf("it may have been started again, and the leader is told %+v", told)
 			}
 			p.Freeze(false)
@@ -129,7 +129,7 @@ func TestAHungProxyKeepsItsAcknowledgedRoute(t *testing.T) {
 				p.Freeze(err == nil)
 				after(5 * time.Second)
 			}
-			if told := f.local.States.All()["main"]; !told.Hung || told.Satisfies(epoch) {
+			if told := f.Local.States.All()["main"]; !told.Hung || told.Satisfies(epoch) {
 				t.Errorf("it ended and another one hangs, and the leader is told %+v", told)
 			}
 		})
@@ -166,7 +166,7 @@ func TestAFailedCutoffIsReported(t *testing.T) {
 			p.Freeze(true)
 			f.begin(t, model.KindFailover)
 			after(10 * time.Second)
-			told := f.local.States.All()["main"]
+			told := f.Local.States.All()["main"]
 			if told.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) || !told.Hung ||
 				!strings.Contains(told.Error, "no such file") {
 				t.Errorf("the leader is told %+v", told)
@@ -179,7 +179,7 @@ func TestAFrozenProxyIsCutOffWithinTheFenceTimeOfALostLease(t *testing.T) {
 		func(t *testing.T, f follower, p *fake.FrozenProxy, _ *fakeCutoff, after advanceTime) {
 			f.peer.Set(false)
 			p.Freeze(true)
-			lease := f.cfg.Lease
+			lease := f.Settings.Lease
 			after(lease.TTL.D() - lease.ReportInterval.D() - time.Millisecond)
 			if f.made() != "" {
 				t.Errorf("while the lease holds: %s", f.made())
@@ -197,7 +197,7 @@ func TestALostLeaseEndsSessionsThatAreAttached(t *testing.T) {
 		after(time.Second)
 		f.forget()
 		f.peer.Set(false)
-		after(f.cfg.Lease.TTL.D() + f.cfg.Lease.FenceTime.D())
+		after(f.Settings.Lease.TTL.D() + f.Settings.Lease.FenceTime.D())
 		if f.made() != "fence soft, fence hard, end sessions" {
 			t.Errorf("%s", f.made())
 		}

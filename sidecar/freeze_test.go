@@ -31,8 +31,8 @@ func TestAProxyIsClosedInTheFenceTimeWheneverItFreezes(t *testing.T) {
 							after(phase * proxy.CheckInterval / phases)
 							f.peer.Set(false)
 							after(lease.ReportInterval.D()) // the last answer may still renew the lease
-							until, _ := f.lease.Expiry()
-							over := func() time.Duration { return f.lease.Clock().Boot - until }
+							until, _ := f.Lease.Expiry()
+							over := func() time.Duration { return f.Lease.Clock().Boot - until }
 							after(-before - over())
 							if told {
 								f.begin(t, model.KindFailover)

@@ -19,6 +19,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/disk"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
@@ -72,13 +73,13 @@ func leadWith(t *testing.T, views map[string]topology.Reach, change func(*config
 	l := &leaderFixture{follower: newFollower(), disk: &hungDisk{}, ran: make(chan error, 1)}
 	l.seen.Store(&views)
 	l.raft.LeaderName = "n1"
-	change(&l.cfg)
-	l.ports.Disk = l.disk
-	l.ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
+	change(&l.Settings)
+	l.Ports.Disk = l.disk
+	l.Ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 		return fake.ProbeFunc(func(context.Context) topology.View { return l.view("n1", addr) })
 	}
-	l.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: fake.SlowServers(time.Millisecond)} }
-	l.raft.Follow(&l.cfg)
+	l.Ports.Adapters = func(string) leader.Adapters { return leader.Adapters{Servers: fake.SlowServers(time.Millisecond)} }
+	l.raft.Follow(&l.Settings)
 	l.build()
 	l.routed(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -127,9 +128,10 @@ func TestALeaderThatCannotReachWhatOthersReachHandsOver(t *testing.T) {
 		seen map[string]topology.Reach
 		want []string
 	}{
-		"it alone":             {map[string]topology.Reach{"n1": topology.Refused}, []string{"n2", "n2"}},
-		"another one as well":  {map[string]topology.Reach{"n1": topology.Refused, "n2": topology.TimedOut}, []string{"n3", "n3"}},
-		"all, so it is down":   {map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused}, nil},
+		"it alone":            {map[string]topology.Reach{"n1": topology.Refused}, []string{"n2", "n2"}},
+		"another one as well": {map[string]topology.Reach{"n1": topology.Refused, "n2": topology.TimedOut}, []string{"n3", "n3"}},
+		"all, so it is down": {map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused},
+			nil},
 		"another one, not it":  {map[string]topology.Reach{"n2": topology.Refused}, nil},
 		"all reach everything": {nil, nil},
 	} {
@@ -223,7 +225,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				l.raft.TransferError = stays
 				<-time.After(3 * time.Second)
 				free := l.disk.hang()
-				<-time.After(diskTimeout + diskTestInterval + placedWorse + 2*betweenLooks)
+				<-time.After(disk.Timeout + disk.TestInterval + placedWorse + 2*betweenLooks)
 				if got := l.handed(); !slices.Equal(got, []string{"n2"}) {
 					t.Errorf("handed to %v", got)
 				}
@@ -236,7 +238,7 @@ func TestALeaderWhoseDiskHangsHandsOverOrLeaves(t *testing.T) {
 				}
 				<-time.After(time.Minute)
 				free()
-				<-time.After(2 * diskTestInterval)
+				<-time.After(2 * disk.TestInterval)
 				end()
 				if err := <-l.ran; errors.Is(err, ErrLeftFleet) != (stays != nil) {
 					t.Errorf("the sidecar ended with %v", err)
@@ -250,7 +252,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, end := lead(t, nil)
 		<-time.After(time.Second)
-		term := l.leading()
+		term := l.Leading()
 		release, asked := make(chan struct{}), make(chan struct{})
 		l.raft.EndTerm = func() { <-release }
 		go func() {

@@ -18,7 +18,7 @@ func TestANodeIsReadyWhileItHasALeaseAndServesItsProxy(t *testing.T) {
 			t.Errorf("with a lease: alive %v, ready %v", alive, ready)
 		}
 		f.peer.Set(false)
-		after(f.cfg.Lease.TTL.D() + time.Second)
+		after(f.Settings.Lease.TTL.D() + time.Second)
 		if alive, ready := f.Health(); alive != nil || ready == nil {
 			t.Errorf("without a lease: alive %v, ready %v", alive, ready)
 		}

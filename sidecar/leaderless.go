@@ -1,21 +1,12 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"os"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/advice"
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/raft/consensus"
+	"github.com/remora-ha/remora/sidecar/disk"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
 
@@ -31,10 +22,10 @@ type leaderless struct {
 
 // load reads when the previous process last had a leader. If it had one until its end, that is the
 // time of its last test of the disk.
-func (l *leaderless) load(disk diskFile) {
-	if disk.Load(leaderlessFile, &l.before) != nil || l.before.IsZero() {
-		if info, err := os.Stat(disk.testPath()); err == nil {
-			l.before = info.ModTime().Add(diskTestInterval)
+func (l *leaderless) load(file disk.File) {
+	if file.Load(leaderlessFile, &l.before) != nil || l.before.IsZero() {
+		if info, err := os.Stat(file.TestPath()); err == nil {
+			l.before = info.ModTime().Add(disk.TestInterval)
 		}
 	}
 }
@@ -51,7 +42,7 @@ func (l *leaderless) duration(holder *lease.Holder) time.Duration {
 }
 
 // keep saves the start and the end of each time without a leader, until ctx ends.
-func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) {
+func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk disk.Disk) {
 	for wasLed, isSaved := false, false; async.Sleep(ctx, time.Second); {
 		isLed, since := holder.Left() > 0, time.Time{}
 		if !isLed {
@@ -66,54 +57,5 @@ func (l *leaderless) keep(ctx context.Context, holder *lease.Holder, disk Disk) 
 			case <-ctx.Done():
 			}
 		}
-	}
-}
-
-// writesWithoutLeader adds what the proxy of this node does to the answer for the primary alone.
-func (s *Sidecar) writesWithoutLeader(status *api.ClusterStatus) model.Writes {
-	cluster, w := status.Name, status.PrimaryWrites
-	voters := len(slices.DeleteFunc(s.ports.Consensus.Peers(), func(p consensus.Peer) bool { return p.NonVoter }))
-	voters = cmp.Or(voters, len(s.cfg.Nodes))
-	w.Cause = strings.TrimSpace(w.Cause + " " + s.cfg.Node + " cannot reach a leader. No failover is possible.")
-	w.Actions = advice.Describe(cluster, "", advice.Read.Now().Seeing("docs/on-call/emergency.md#no-leader").Saying(
-		"make sure that at least %d of the %d voters are running and can reach each other", voters/2+1, voters))
-	paths := model.ProxyPaths{Unknown: []string{"the other nodes"}}
-	if p := s.local.States.Of(cluster); p.Mode != "" && !p.Hung && w.Possible != model.WritesElsewhere {
-		if p.Mode == topology.Open {
-			paths.Open = []string{s.cfg.Node}
-			w.Cause += fmt.Sprintf(" ProxySQL on %s still sends writes to %s.", s.cfg.Node, p.Writer)
-		} else {
-			paths.Blocked = []string{s.cfg.Node}
-			w.Cause += fmt.Sprintf(" ProxySQL on %s is blocking writes.", s.cfg.Node)
-		}
-	}
-	return w.Through(paths).At(time.Now())
-}
-
-// commitWatch contains the commits that this node has seen while it had no leader, by cluster.
-type commitWatch struct {
-	seen atomic.Pointer[map[string]model.SeenCommits]
-}
-
-func (w *commitWatch) of(cluster string) model.SeenCommits {
-	if all := w.seen.Load(); all != nil {
-		return (*all)[cluster]
-	}
-	return model.SeenCommits{}
-}
-
-// watchCommits updates s.commits each second, until ctx ends.
-func (s *Sidecar) watchCommits(ctx context.Context) {
-	for async.Sleep(ctx, time.Second) {
-		next := map[string]model.SeenCommits{}
-		if s.lease.Left() <= 0 {
-			for _, name := range s.Specs().Names() {
-				commits := s.commits.of(name)
-				commits.Note(&topology.Snapshot{Servers: s.seen(name, time.Now()), Route: s.local.Acknowledged.Route(name)},
-					&model.Heartbeats{})
-				next[name] = commits
-			}
-		}
-		s.commits.seen.Store(&next)
 	}
 }

@@ -39,7 +39,7 @@ func TestAJumpFencesUntilTheNextLease(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newJumpingClock()
 				f := newFollower()
-				f.ports.Clock = m.now
+				f.Ports.Clock = m.now
 				f.build()
 				after := f.start(t)
 				f.opened(t, after)
@@ -47,16 +47,16 @@ func TestAJumpFencesUntilTheNextLease(t *testing.T) {
 				m.mu.Lock()
 				jump(m)
 				m.mu.Unlock()
-				after(f.cfg.Lease.FenceTime.D() / 5)
+				after(f.Settings.Lease.FenceTime.D() / 5)
 				if f.proxy.Routes() == topology.Open {
 					t.Error("open early in the fence time after the jump")
 				}
-				after(f.cfg.Lease.FenceTime.D())
+				after(f.Settings.Lease.FenceTime.D())
 				if !f.proxy.Called("fence hard") {
 					t.Error("the fence time is over and sessions were not ended")
 				}
 				f.peer.Set(true)
-				after(f.cfg.Lease.ReportInterval.D() + time.Millisecond)
+				after(f.Settings.Lease.ReportInterval.D() + time.Millisecond)
 				if f.proxy.Routes() != topology.Open {
 					t.Errorf("the proxy is %s with the next lease", f.proxy.Routes())
 				}

@@ -20,7 +20,7 @@ import (
 // lead makes the sidecar the leader and starts a term.
 func (f follower) lead() *leader.Term {
 	t := f.newTerm(1)
-	f.setTerm(t)
+	f.SetTerm(t)
 	return t
 }
 
@@ -52,10 +52,10 @@ func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 				API: "n2:1", Raft: "n2:2", Role: ledger.Joining}}})
 			f.lead()
 			<-time.After(time.Minute)
-			f.greeter.greet = func(context.Context, string, peer.Hello) (peer.HelloReply, error) {
+			f.Greeter.Greet = func(context.Context, string, peer.Hello) (peer.HelloReply, error) {
 				return peer.HelloReply{Hello: c.atOldAddress}, nil
 			}
-			reply, err := f.greeter.answer(t.Context(), peer.Hello{Name: "n2", ID: "n2/a", API: "copy:1", Raft: "copy:2"})
+			reply, err := f.Greeter.Answer(t.Context(), peer.Hello{Name: "n2", ID: "n2/a", API: "copy:1", Raft: "copy:2"})
 			if err != nil || strings.Contains(reply.Refused, "already running") != c.isRefused {
 				t.Errorf("%s: %q, %v", name, reply.Refused, err)
 			}
@@ -65,7 +65,7 @@ func TestACopyOfANodeIsRefusedWhileTheOriginalAnswers(t *testing.T) {
 				t.Errorf("%s: its report: %v", name, err)
 			}
 			sender := newFollower()
-			if sender.greeter.noteReply(reply); sender.mustClose(sender.raft.State()) != c.isRefused {
+			if sender.Greeter.NoteReply(reply); sender.MustClose(sender.raft.State()) != c.isRefused {
 				t.Errorf("%s: its proxy is fenced: %t", name, !c.isRefused)
 			}
 		})
@@ -92,7 +92,7 @@ func TestAFailoverWaitsForTheLeasesOfSilentNodes(t *testing.T) {
 		if got := waits(); !slices.Equal(got, []string{"n1", "n2", "n3", "n4"}) {
 			t.Errorf("right after the term began a failover waits for %v", got)
 		}
-		lease := f.cfg.Lease
+		lease := f.Settings.Lease
 		<-time.After(lease.TTL.D() + lease.FenceTime.D() - time.Millisecond)
 		if got := waits(); !slices.Equal(got, []string{"n1", "n2", "n3", "n4"}) {
 			t.Errorf("a moment before their leases are over it waits for %v", got)
@@ -121,7 +121,7 @@ func TestASilentNodeIsRemovedOnlyByForceAndAfterItsLeaseHasEnded(t *testing.T) {
 		if err := f.RemoveNode(t.Context(), "n4", api.RemoveRequest{Force: true}); err != nil {
 			t.Fatal(err)
 		}
-		if took, lease := time.Since(began), f.cfg.Lease; took < lease.TTL.D()+lease.FenceTime.D() {
+		if took, lease := time.Since(began), f.Settings.Lease; took < lease.TTL.D()+lease.FenceTime.D() {
 			t.Errorf("forgotten after %s, when a lease of the term before might hold", took)
 		}
 		if _, there := f.raft.State().Nodes["n4"]; there {
@@ -144,7 +144,7 @@ func TestTheEndOfALeaseClosesNoProxyThatHung(t *testing.T) {
 			t.Fatal(err)
 		}
 		over := func() bool {
-			return term.Evidence.Proxies("main", f.raft.State(), f.ports.Clock().Boot)[2].LeaseExpired
+			return term.Evidence.Proxies("main", f.raft.State(), f.Ports.Clock().Boot)[2].LeaseExpired
 		}
 		var refused *api.RefusedError
 		if err := f.ConfirmFenced(context.Background(), "n3"); !errors.As(err, &refused) {

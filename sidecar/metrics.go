@@ -32,19 +32,19 @@ func (s *Sidecar) collectors() []metric.Collector {
 		Metrics: []*metric.Metric{buildInfo, nodeReady, nodeAble, configValid, dataDirFree},
 		Values: func(send metric.Send) {
 			_, ready := s.Health()
-			send(buildInfo, 1, s.version)
+			send(buildInfo, 1, s.Version)
 			send(nodeReady, metric.Bool(ready == nil))
-			send(nodeAble, metric.Bool(len(s.troubles()) == 0))
-			send(configValid, metric.Bool(s.cfg.Current().Invalid == nil))
-			if free := s.diskHealth.free.Load(); free != nil {
+			send(nodeAble, metric.Bool(len(s.Troubles()) == 0))
+			send(configValid, metric.Bool(s.Settings.Current().Invalid == nil))
+			if free := s.DiskHealth.Free.Load(); free != nil {
 				send(dataDirFree, float64(*free))
 			}
 		},
 	}
-	list := []metric.Collector{own, consensus.Metrics(s.ports.Consensus.Stats), s.lease.Metrics(),
-		leader.Metrics(s.leading), s.rendering.Metrics(), s.webhooks.Metrics()}
-	if s.ports.Proxy != nil {
-		list = append(list, s.local.Metrics())
+	list := []metric.Collector{own, consensus.Metrics(s.Ports.Consensus.Stats), s.Lease.Metrics(),
+		leader.Metrics(s.Leading), s.rendering.Metrics(), s.Webhooks.Metrics()}
+	if s.Ports.Proxy != nil {
+		list = append(list, s.Local.Metrics())
 	}
 	return list
 }

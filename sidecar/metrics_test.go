@@ -84,12 +84,12 @@ func TestPromtoolAcceptsTheMetrics(t *testing.T) {
 	f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
 		Outcome: model.RolledBack}})
 	f.counters.Note(before, f.raft.State(), []string{"main"})
-	webhooks, err := events.NewWebhooks([]events.Webhook{{Name: "pager", URL: "http://pager.example.com"}}, f.log)
+	webhooks, err := events.NewWebhooks([]events.Webhook{{Name: "pager", URL: "http://pager.example.com"}}, f.Log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.webhooks = webhooks
-	f.setTerm(f.newTerm(1))
+	f.Webhooks = webhooks
+	f.SetTerm(f.newTerm(1))
 	if _, err := (prometheus.Gatherers{f.gatherer()}).Gather(); err != nil { // it finds duplicate series
 		t.Error(err)
 	}

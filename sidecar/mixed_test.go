@@ -26,7 +26,8 @@ type heartbeats struct {
 
 func beatsOf(f follower) *heartbeats {
 	return &heartbeats{f, peer.Report{
-		Node: "n3", ID: "n3", SpecsVersion: f.Specs().Version, Started: time.Now(), Index: f.raft.State().Index, Proxy: true, TTL: f.cfg.Lease.TTL, FenceTime: f.cfg.Lease.FenceTime,
+		Node: "n3", ID: "n3", SpecsVersion: f.Specs().Version, Started: time.Now(), Index: f.raft.State().Index, Proxy: true,
+		TTL: f.Settings.Lease.TTL, FenceTime: f.Settings.Lease.FenceTime,
 	}}
 }
 
@@ -47,7 +48,7 @@ func (b *heartbeats) granted(d time.Duration) bool {
 }
 
 func (f follower) proxyOf(node string) *topology.Proxy {
-	list := f.leading().Controller("main").InputOf(nil).Snapshot.Proxies
+	list := f.Leading().Controller("main").InputOf(nil).Snapshot.Proxies
 	if i := slices.IndexFunc(list, func(p topology.Proxy) bool { return p.Node == node }); i >= 0 {
 		return &list[i]
 	}
@@ -88,7 +89,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 			FenceTime: topology.Duration(time.Second)}
 		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: long}})
 		term := f.lead()
-		left := func() time.Duration { return term.Evidence.Leases.TimeUntilFenced("n3", f.ports.Clock().Boot) }
+		left := func() time.Duration { return term.Evidence.Leases.TimeUntilFenced("n3", f.Ports.Clock().Boot) }
 		if left() != 11*time.Second {
 			t.Errorf("a lease that n2 granted may hold for %s", left())
 		}
@@ -99,19 +100,19 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 		if left() != 11*time.Second {
 			t.Errorf("a shorter lease of this leader makes it %s", left())
 		}
-		b.h.Node, b.h.ID, b.h.Seq, b.h.TTL = "n2", "n2", 0, f.cfg.Lease.TTL // restarted: its earlier leases are still valid
+		b.h.Node, b.h.ID, b.h.Seq, b.h.TTL = "n2", "n2", 0, f.Settings.Lease.TTL // restarted: its earlier leases are still valid
 		ttl := func() time.Duration { return f.raft.State().Nodes["n2"].TTL.D() }
 		if b.granted(10 * time.Second); ttl() != 10*time.Second {
 			t.Errorf("while a lease of before may hold, n2 is registered with %s", ttl())
 		}
-		if b.granted(2 * time.Second); ttl() != f.cfg.Lease.TTL.D() {
+		if b.granted(2 * time.Second); ttl() != f.Settings.Lease.TTL.D() {
 			t.Errorf("when none may, n2 is registered with %s", ttl())
 		}
 		b.h.FenceTime = topology.Duration(4 * time.Second)
 		if err := b.send(); err != nil {
 			t.Fatal(err)
 		}
-		if got := term.Evidence.Leases.TimeUntilFenced("n2", f.ports.Clock().Boot); got != 6*time.Second {
+		if got := term.Evidence.Leases.TimeUntilFenced("n2", f.Ports.Clock().Boot); got != 6*time.Second {
 			t.Errorf("a node that fences for 4s is waited for %s", got)
 		}
 	})
@@ -119,7 +120,7 @@ func TestALeaderWaitsOutTheLongestLeaseOfAnyNode(t *testing.T) {
 
 func TestAProxyThatRunsCountsWhateverTheLeadersFileSays(t *testing.T) {
 	f := newFollower()
-	f.cfg.Nodes[2].Witness = true
+	f.Settings.Nodes[2].Witness = true
 	f.lead()
 	b := beatsOf(f)
 	if err := b.send(); err != nil || !f.raft.State().Nodes["n3"].Proxy {
@@ -151,7 +152,7 @@ func TestANodeInTroubleGetsNoLeaseWhileAnIntentIsOpen(t *testing.T) {
 				if len(b.h.Problems) > 0 { // a problem alone must be enough, without an old ledger
 					b.h.Index = f.raft.State().Index
 				}
-				lease := f.cfg.Lease
+				lease := f.Settings.Lease
 				b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.ReportInterval.D())
 				var refused *api.RefusedError
 				if err := b.send(); !errors.As(err, &refused) || !strings.Contains(err.Error(),
@@ -177,10 +178,10 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 	for _, durability := range []policy.Durability{policy.SemiSync, policy.Async} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()
-			c := f.cfg.Clusters["main"]
+			c := f.Settings.Clusters["main"]
 			c.Policy.Durability = durability
-			f.cfg.Clusters["main"] = c
-			f.raft.Follow(&f.cfg)
+			f.Settings.Clusters["main"] = c
+			f.raft.Follow(&f.Settings)
 			f.routed(t)
 			f.lead()
 			b := beatsOf(f)
@@ -192,7 +193,7 @@ func TestANodeThatDoesNotHearOfAFailoverGetsNoLease(t *testing.T) {
 				Writer: fake.B}})
 			f.raft.MustApply(t, ledger.Command{Conclude: &ledger.Conclude{Cluster: "main", IntentID: "i1",
 				Outcome: model.Succeeded, To: fake.B}})
-			lease := f.cfg.Lease
+			lease := f.Settings.Lease
 			b.granted(2*lease.TTL.D() + lease.FenceTime.D() + 2*lease.ReportInterval.D())
 			var refused *api.RefusedError
 			err := b.send()
@@ -219,18 +220,18 @@ func TestAShortProblemDoesNotEndALease(t *testing.T) {
 		b.h.Index = f.raft.State().Index
 		f.begin(t, model.KindFailover)
 		for range 5 { // the node is behind several times, but always for less than the TTL
-			if !b.granted(f.cfg.Lease.TTL.D() - f.cfg.Lease.ReportInterval.D()) {
+			if !b.granted(f.Settings.Lease.TTL.D() - f.Settings.Lease.ReportInterval.D()) {
 				t.Fatal("a node that was behind for less than the TTL gets no lease")
 			}
 			b.h.Index = f.raft.State().Index
-			b.granted(f.cfg.Lease.ReportInterval.D())
+			b.granted(f.Settings.Lease.ReportInterval.D())
 			f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 				Addrs: []topology.Addr{topology.Addr(time.Now().Format("150405.000") + ":1")}}})
 		}
 		b.h.Problems = []string{"its disk is not writable"}
 		b.granted(time.Second) // the next test of the disk succeeds
 		b.h.Problems, b.h.Index = nil, f.raft.State().Index
-		if f.proxyOf("n3").LeaseExpired || !b.granted(f.cfg.Lease.ReportInterval.D()) {
+		if f.proxyOf("n3").LeaseExpired || !b.granted(f.Settings.Lease.ReportInterval.D()) {
 			t.Error("a trouble of a second ended its lease")
 		}
 	})

@@ -20,7 +20,7 @@ import (
 
 func TestNothingIsAcknowledgedBeforeThereIsAPrimary(t *testing.T) {
 	f := newFollower()
-	f.setTerm(f.newTerm(1))
+	f.SetTerm(f.newTerm(1))
 	var refused *api.RefusedError
 	if err := f.Acknowledge(t.Context(), "main", api.AcknowledgeRequest{By: "ana"}); !errors.As(err, &refused) ||
 		!strings.Contains(refused.Message, "has no primary yet") {
@@ -85,7 +85,7 @@ func TestAProxyIsNotPreparedWhileASessionThatHasWokenUpKeepsItsConnection(t *tes
 		session.rests = time.Duration(random.IntN(2)) * time.Duration(random.Int64N(int64(9*time.Second)))
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()
-			f.ports.Proxy = session
+			f.Ports.Proxy = session
 			f.build()
 			began := time.Now()
 			if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
@@ -108,13 +108,14 @@ func TestAProxyIsPrepared(t *testing.T) {
 		"no session stays":     {busyProxy{}, 0, proxy.PinnedSessionsInterval},
 		"one for 0.3 seconds":  {busyProxy{rests: 300 * time.Millisecond}, 300 * time.Millisecond, proxy.MaxSessionWait},
 		"one for four seconds": {busyProxy{rests: 4 * time.Second}, 4 * time.Second, 4*time.Second + proxy.PinnedSessionsInterval},
-		"one in a transaction": {busyProxy{rests: time.Hour}, proxy.MaxSessionWait, proxy.MaxSessionWait + proxy.PinnedSessionsInterval},
-		"it may not be set":    {busyProxy{refuses: true, rests: time.Hour}, 0, 0},
+		"one in a transaction": {busyProxy{rests: time.Hour}, proxy.MaxSessionWait, proxy.MaxSessionWait +
+			proxy.PinnedSessionsInterval},
+		"it may not be set": {busyProxy{refuses: true, rests: time.Hour}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFollower()
-				f.ports.Proxy = &c.proxy
+				f.Ports.Proxy = &c.proxy
 				f.build()
 				began := time.Now()
 				if err := f.PrepareProxy(t.Context(), peer.PrepareRequest{Cluster: "main"}); err != nil {
@@ -125,11 +126,11 @@ func TestAProxyIsPrepared(t *testing.T) {
 				}
 				// Another proxy may need the longest possible time.
 				async.Sleep(t.Context(), time.Until(began.Add(proxy.MaxSessionWait+time.Second)))
-				if !f.local.Preparing.IsPreparing("main") {
+				if !f.Local.Preparing.IsPreparing("main") {
 					t.Error("the proxy is set back before the switchover begins")
 				}
 				async.Sleep(t.Context(), proxy.PreparationTimeout)
-				if f.local.Preparing.IsPreparing("main") {
+				if f.Local.Preparing.IsPreparing("main") {
 					t.Error("the proxy is not set back though no switchover began")
 				}
 			})
@@ -150,7 +151,7 @@ func TestAPausedProxyWaitsForTransactions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFollower()
-				f.ports.Proxy = &c.proxy
+				f.Ports.Proxy = &c.proxy
 				f.build()
 				rests := c.proxy.rests
 				c.proxy.rests = 0

@@ -61,7 +61,7 @@ func TestATakeoverAppliesTheRoute(t *testing.T) {
 		after := f.start(t)
 		f.observed(t)
 		after(time.Second)
-		if got := f.describe().Holds; !slices.Equal(got, []string{"main"}) {
+		if got := f.Describe().Holds; !slices.Equal(got, []string{"main"}) {
 			t.Errorf("without a lease, the proxy routes the writes of %q", got)
 		}
 		f.takenOver(t)
@@ -69,7 +69,7 @@ func TestATakeoverAppliesTheRoute(t *testing.T) {
 		if f.proxy.Routes() != topology.Open || f.proxy.Called("fence soft") || f.proxy.Called("fence hard") {
 			t.Fatalf("after the takeover: %v", f.wrote())
 		}
-		if got := f.describe().Holds; len(got) > 0 {
+		if got := f.Describe().Holds; len(got) > 0 {
 			t.Errorf("a failover would wait for the proxy because of %q", got)
 		}
 		f.peer.Set(false)
@@ -86,7 +86,7 @@ func TestAProxyThatWasTakenOverStartsFenced(t *testing.T) {
 		f := newObserver()
 		f.peer.Set(false)
 		f.observed(t)
-		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 9})
+		f.Local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 9})
 		after := f.start(t)
 		after(time.Second)
 		if f.proxy.Routes() != topology.Fenced {
@@ -132,13 +132,13 @@ func TestATakeoverIsConfirmedWhenItIsOnDisk(t *testing.T) {
 	f.observed(t)
 	f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", ID: "n1",
 		Proxy: true,
-		Holds: f.describe().Holds}}})
+		Holds: f.Describe().Holds}}})
 	f.takenOver(t)
-	if got := f.describe().Holds; len(got) != 1 {
+	if got := f.Describe().Holds; len(got) != 1 {
 		t.Errorf("the takeover is confirmed before it is on disk: %q", got)
 	}
-	f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: f.raft.State().Clusters["main"].Route.Epoch})
-	if got := f.describe().Holds; len(got) > 0 {
+	f.Local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: f.raft.State().Clusters["main"].Route.Epoch})
+	if got := f.Describe().Holds; len(got) > 0 {
 		t.Errorf("the takeover is not confirmed: %q", got)
 	}
 }

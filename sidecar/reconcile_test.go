@@ -72,14 +72,14 @@ func TestHostgroupsThatServeOtherServersAreLeftAlone(t *testing.T) {
 				f.routed(t)
 				after := f.start(t)
 				after(time.Minute)
-				conflict := f.local.States.Of("main").Conflict
+				conflict := f.Local.States.Of("main").Conflict
 				if isTaken := len(f.wrote()) > 0; isTaken != c.isTaken || strings.Contains(conflict, other) == c.isTaken {
 					t.Errorf("%s, lease %t: the calls are %v, and the conflict is %q", name, hasLease, f.wrote(), conflict)
 				}
 				f.proxy.Mu.Lock()
 				f.proxy.Now.Writer, f.proxy.Now.Readers = "", nil
 				f.proxy.Mu.Unlock()
-				if after(time.Minute); (len(f.wrote()) > 0) != c.isTaken || f.local.States.IsUnrouted("main") == c.isTaken {
+				if after(time.Minute); (len(f.wrote()) > 0) != c.isTaken || f.Local.States.IsUnrouted("main") == c.isTaken {
 					t.Errorf("%s, lease %t: without the rows, the calls are %v", name, hasLease, f.wrote())
 				}
 			})
@@ -100,7 +100,7 @@ func TestAProxyIsNotChangedBeforeItWasRead(t *testing.T) {
 				f.proxy.Mu.Lock()
 				f.proxy.Err = nil
 				f.proxy.Mu.Unlock()
-				if after(time.Minute); len(f.wrote()) > 0 || !f.local.States.IsForeign("main") {
+				if after(time.Minute); len(f.wrote()) > 0 || !f.Local.States.IsForeign("main") {
 					t.Errorf("%v, lease %t: the calls are %v", cause, hasLease, slices.Compact(f.wrote()))
 				}
 			})
@@ -172,7 +172,7 @@ func TestALedgerThatStaysBehindClosesWhatIsOpen(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.opened(t, after)
 		f.behind(1)
-		after(f.cfg.Lease.TTL.D() - proxy.CheckInterval)
+		after(f.Settings.Lease.TTL.D() - proxy.CheckInterval)
 		if f.proxy.Routes() != topology.Open {
 			t.Errorf("within a lease the proxy is %s", f.proxy.Routes())
 		}
@@ -193,9 +193,9 @@ func TestALedgerThatIsNotTheNewestOpensNothing(t *testing.T) {
 		f.opened(t, after)
 		f.begin(t, model.KindFailover)
 		f.behind(2)
-		after(f.cfg.Lease.ReportInterval.D())
+		after(f.Settings.Lease.ReportInterval.D())
 		f.raft.MustApply(t, ledger.Command{CommitRoute: &ledger.CommitRoute{Cluster: "main", IntentID: "i1", Writer: fake.B}})
-		after(f.cfg.Lease.TTL.D() / 2)
+		after(f.Settings.Lease.TTL.D() / 2)
 		if f.proxy.Routes() != topology.Fenced {
 			t.Errorf("the proxy is %s for %s", f.proxy.Routes(), f.proxy.Now.Writer)
 		}
@@ -212,7 +212,7 @@ func TestAProxyThatComesBackIsClosedUntilTheLedgerIsTheNewest(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, f follower, after func(time.Duration)) {
 		f.opened(t, after)
 		f.behind(1)
-		after(f.cfg.Lease.ReportInterval.D())
+		after(f.Settings.Lease.ReportInterval.D())
 		f.proxy.Mu.Lock()
 		f.proxy.Now = topology.Proxy{Writer: fake.A, Mode: topology.Open}
 		f.proxy.Mu.Unlock()
@@ -239,7 +239,7 @@ func TestALostLeaseFencesSoftlyThenHardWithinTheFenceTime(t *testing.T) {
 		f.proxy.Calls = nil
 		f.proxy.Mu.Unlock()
 		f.peer.Set(false)
-		lease := f.cfg.Lease
+		lease := f.Settings.Lease
 		after(lease.TTL.D() - lease.ReportInterval.D() - 10*time.Millisecond)
 		if f.proxy.Called("fence soft") {
 			t.Error("fenced while the lease still held")
@@ -353,7 +353,7 @@ func TestALeaderStopsWhenItIsAsked(t *testing.T) {
 		go func() { ended <- f.Run(ctx) }()
 		f.raft.Elected <- consensus.Term{Ctx: context.Background(), Number: 1} // ends only when Raft is closed
 		synctest.Wait()
-		if f.leading() == nil {
+		if f.Leading() == nil {
 			t.Fatal("the node does not lead")
 		}
 		stop()
@@ -387,19 +387,19 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFollower()
 				var err error
-				f.local.Reached, err = proxy.OpenReached(dir, tt.admin)
+				f.Local.Reached, err = proxy.OpenReached(dir, tt.admin)
 				if err != nil {
 					t.Fatal(err)
 				}
 				if tt.answers {
-					f.local.Reached.Note()
+					f.Local.Reached.Note()
 				}
 				f.proxy.Err = syscall.ECONNREFUSED
 				after := f.start(t)
 				f.routed(t)
 				f.begin(t, model.KindFailover)
 				after(time.Second)
-				told := f.local.States.All()["main"]
+				told := f.Local.States.All()["main"]
 				epoch := f.raft.State().Clusters["main"].Intent.Epoch
 				if told.ProcessEnded != tt.gone || told.Hung == tt.gone || told.NeverReached == tt.gone ||
 					told.Satisfies(epoch) != tt.gone {
@@ -418,21 +418,21 @@ func TestARefusedConnectionIsNoEndOfAProxyThatWasNeverReached(t *testing.T) {
 func TestAProxyThatRefusesAnEpochHasNotAppliedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.lease.Inherit(f.ports.Clock().Boot + time.Minute)
+		f.Lease.Inherit(f.Ports.Clock().Boot + time.Minute)
 		f.proxy.Now = topology.Proxy{Epoch: 400, NewestEpoch: 400, Writer: fake.A, Mode: topology.Open}
 		after := f.start(t)
 		after(time.Second)
-		if p := f.local.States.Of("main"); p.NewestEpoch != 400 {
+		if p := f.Local.States.Of("main"); p.NewestEpoch != 400 {
 			t.Errorf("before the first route, the leader does not learn the epoch of the proxy: %+v", p)
 		}
 		f.routed(t)
 		after(time.Second)
-		if p := f.local.States.Of("main"); p.Satisfies(f.raft.State().Clusters["main"].Route.Epoch) || p.Error == "" {
+		if p := f.Local.States.Of("main"); p.Satisfies(f.raft.State().Clusters["main"].Route.Epoch) || p.Error == "" {
 			t.Errorf("the refused route is reported as %+v", p)
 		}
 		f.begin(t, model.KindFailover)
 		after(time.Second)
-		if p := f.local.States.Of("main"); f.proxy.Routes() != topology.Fenced ||
+		if p := f.Local.States.Of("main"); f.proxy.Routes() != topology.Fenced ||
 			!p.Satisfies(f.raft.State().Clusters["main"].Intent.Epoch) {
 			t.Errorf("in a failover the proxy is %s, and is reported as %+v", f.proxy.Routes(), p)
 		}
@@ -443,14 +443,14 @@ func TestAProxyWithAHigherEpochLosesAnotherWriter(t *testing.T) {
 	for _, refusal := range []error{proxysql.ErrStaleEpoch, proxysql.ErrConflict} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFollower()
-			f.lease.Inherit(f.ports.Clock().Boot + time.Minute)
+			f.Lease.Inherit(f.Ports.Clock().Boot + time.Minute)
 			other := topology.Proxy{Epoch: 400, NewestEpoch: 400, Writer: fake.B, Mode: topology.Open}
 			f.proxy.Now, f.proxy.Refusal = other, refusal
 			after := f.start(t)
 			f.routed(t)
 			for _, when := range []string{"at first", "after another tool has opened it"} {
 				after(time.Second)
-				if p := f.local.States.Of("main"); f.proxy.Routes() != topology.Fenced || p.Satisfies(100) {
+				if p := f.Local.States.Of("main"); f.proxy.Routes() != topology.Fenced || p.Satisfies(100) {
 					t.Errorf("%v, %s: the proxy is %s, and is reported as %+v", refusal, when, f.proxy.Routes(), p)
 				}
 				f.proxy.Mu.Lock()

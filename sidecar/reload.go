@@ -27,6 +27,7 @@ import (
 	"github.com/remora-ha/remora/internal/atomicfile"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/disk"
 )
 
 // reloader applies a changed file to a running sidecar, and reports where the file differs from
@@ -77,7 +78,7 @@ func (r *reloader) compareAlways(ctx context.Context, agreed *async.Signals) {
 	for compared := (*ledger.Specs)(nil); ctx.Err() == nil; {
 		if specs := r.specs(); specs != compared {
 			compared = specs
-			async.Abandonable(ctx, diskTimeout, func() {
+			async.Abandonable(ctx, disk.Timeout, func() {
 				r.turn.Lock()
 				defer r.turn.Unlock()
 				r.dropOldDefinitions()

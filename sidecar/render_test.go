@@ -68,7 +68,7 @@ func TestARendererIsToldEachEpochOnceAndOnlyUnderALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		r := &fakeRenderer{}
-		f.ports.Renderers = []publish.Renderer{r}
+		f.Ports.Renderers = []publish.Renderer{r}
 		f.build()
 		f.peer.Set(false)
 		ctx, stop := context.WithCancel(t.Context())

@@ -28,9 +28,9 @@ import (
 func leadingNode(t *testing.T) (follower, *leader.Term) {
 	f := newFollower()
 	f.routed(t)
-	f.observer.Targets = map[topology.Addr]monitor.Target{fake.A: {Cluster: "main"}, fake.B: {Cluster: "main"}}
+	f.Observer.Targets = map[topology.Addr]monitor.Target{fake.A: {Cluster: "main"}, fake.B: {Cluster: "main"}}
 	leading := f.newTerm(1)
-	f.setTerm(leading)
+	f.SetTerm(leading)
 	return f, leading
 }
 
@@ -67,7 +67,7 @@ func TestANodeWithAnEpochOfTheLedgerIsAlwaysRegistered(t *testing.T) {
 	epoch := f.raft.State().Clusters["main"].Route.Epoch
 	h := peer.Report{Node: "n3", ID: "n3", Proxy: true, Seq: 1, Started: time.Now(),
 		Acknowledged: map[string]uint64{"main": epoch},
-		TTL:          f.cfg.Lease.TTL}
+		TTL:          f.Settings.Lease.TTL}
 	if reply, err := f.SubmitReport(t.Context(), h); err != nil || reply.Lease == 0 {
 		t.Error(err)
 	}

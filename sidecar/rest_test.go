@@ -21,13 +21,13 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 		l := &leaderFixture{follower: newFollower(), disk: &hungDisk{}}
 		l.seen.Store(&map[string]topology.Reach{})
 		l.raft.LeaderName = "n1"
-		l.cfg.Nodes = l.cfg.Nodes[:1]
-		other := l.cfg.Clusters["main"]
+		l.Settings.Nodes = l.Settings.Nodes[:1]
+		other := l.Settings.Clusters["main"]
 		other.Seeds, other.Hostgroups = []topology.Addr{"x:3306"}, proxysql.Hostgroups{Writer: 30, Reader: 40}
-		l.cfg.Clusters["other"] = other
-		l.raft.Follow(&l.cfg)
-		l.ports.Proxy = nil
-		l.ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
+		l.Settings.Clusters["other"] = other
+		l.raft.Follow(&l.Settings)
+		l.Ports.Proxy = nil
+		l.Ports.Prober = func(_ string, addr topology.Addr, _ func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View { return l.view("n1", addr) })
 		}
 		l.build()
@@ -42,7 +42,7 @@ func TestIdleClustersCommitNothing(t *testing.T) {
 		rest := func(seconds int) {
 			for range seconds {
 				for cluster, cl := range l.raft.State().Clusters { // like a reconciler
-					l.local.Acknowledged.Note(topology.Route{Cluster: cluster, Epoch: cl.Desired().Epoch})
+					l.Local.Acknowledged.Note(topology.Route{Cluster: cluster, Epoch: cl.Desired().Epoch})
 				}
 				<-time.After(time.Second)
 			}

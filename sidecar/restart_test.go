@@ -12,6 +12,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/router"
 	"github.com/remora-ha/remora/test/fake"
 )
 
@@ -26,7 +27,7 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileTheWatchdogsConfirmationLasts(t
 			f.routed(t)
 			f.proxy.Now = topology.Proxy{Writer: fake.A, Mode: topology.Open}
 			end := time.Now().Add(confirmed)
-			f.local.WatchdogLeft = func(string) time.Duration { return time.Until(end) }
+			f.Local.WatchdogLeft = func(string) time.Duration { return time.Until(end) }
 			after := f.start(t)
 			if after(fencedAfter - 50*time.Millisecond); f.made() != "" {
 				t.Errorf("while it lasts: %s", f.made())
@@ -48,7 +49,7 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 		f.routed(t)
 		f.proxy.Now = topology.Proxy{Epoch: f.raft.State().Clusters["main"].Route.Epoch, Writer: fake.A, Mode: topology.Open}
 		if left != 0 {
-			f.lease.Inherit(f.ports.Clock().Boot + left)
+			f.Lease.Inherit(f.Ports.Clock().Boot + left)
 		}
 		return f, f.start(t)
 	}
@@ -58,7 +59,7 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 		if f.made() != "" {
 			t.Errorf("while it lasts: %s", f.made())
 		}
-		after(100*time.Millisecond + f.cfg.Lease.FenceTime.D()/2 - 10*time.Millisecond)
+		after(100*time.Millisecond + f.Settings.Lease.FenceTime.D()/2 - 10*time.Millisecond)
 		if f.made() != "fence soft" {
 			t.Errorf("when it is over: %s", f.made())
 		}
@@ -84,9 +85,9 @@ func TestARestartedSidecarLeavesItsProxyOpenWhileItsFormerLeaseLasts(t *testing.
 	})
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 90})
+		f.Local.Acknowledged.Note(topology.Route{Cluster: "main", Epoch: 90})
 		f.proxy.Now = topology.Proxy{Epoch: 90, Writer: fake.A, Mode: topology.Open}
-		f.lease.Inherit(f.ports.Clock().Boot + time.Second)
+		f.Lease.Inherit(f.Ports.Clock().Boot + time.Second)
 		after := f.start(t)
 		after(500 * time.Millisecond)
 		if f.made() != "" {
@@ -127,15 +128,15 @@ func TestOnlyATrueLeaseIsInherited(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		path := filepath.Join(t.TempDir(), lastLeaseFile)
+		path := filepath.Join(t.TempDir(), router.LastLeaseFile)
 		if err := os.WriteFile(path, raw, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		f := newFollower()
-		f.ports.Clock = func() lease.Instant { return now }
+		f.Ports.Clock = func() lease.Instant { return now }
 		f.build()
-		f.lease.Inherit(lease.PreviousLeaseEnd(path, &f.cfg, f.ports.Clock, "b1"))
-		if left := max(0, f.lease.PreviousLeaseLeft()); left != tt.want {
+		f.Lease.Inherit(lease.PreviousLeaseEnd(path, &f.Settings, f.Ports.Clock, "b1"))
+		if left := max(0, f.Lease.PreviousLeaseLeft()); left != tt.want {
 			t.Errorf("%s: %s is left, want %s", name, left, tt.want)
 		}
 	}

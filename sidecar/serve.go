@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/access"
@@ -26,13 +27,15 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/disk"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/lease"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/sidecar/proxy"
-	"github.com/remora-ha/remora/sidecar/publish"
+	"github.com/remora-ha/remora/sidecar/sites"
 	"github.com/remora-ha/remora/web"
 )
 
@@ -42,9 +45,9 @@ import (
 //
 // If the start fails after the file has changed, Serve tries the last configuration that worked. A
 // wrong address or path can pass the validation.
-func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change ...func(*Ports)) error {
+func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, change ...func(*external.Ports)) error {
 	hasStarted := false
-	started := func(ports *Ports) {
+	started := func(ports *external.Ports) {
 		for _, c := range change {
 			c(ports)
 		}
@@ -65,10 +68,10 @@ func Serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 }
 
 // serve calls `started` when nothing can prevent the start any more.
-func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, started func(*Ports)) error {
+func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version string, started func(*external.Ports)) error {
 	cfg.EnableReload()
 	warnOfExposedSecrets(&cfg, log)
-	ports, passwords := Ports{Clock: lease.SystemClock}, &logins{}
+	ports, passwords := external.Ports{Clock: lease.SystemClock}, &logins{}
 	if err := passwords.reload(&cfg); err != nil {
 		return err
 	}
@@ -81,8 +84,8 @@ func serve(ctx context.Context, cfg config.Config, log *slog.Logger, version str
 	return serveVoter(ctx, cfg, ports, passwords, log, version, started)
 }
 
-func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *logins, log *slog.Logger,
-	version string, started func(*Ports)) error {
+func serveVoter(ctx context.Context, cfg config.Config, ports external.Ports, passwords *logins, log *slog.Logger,
+	version string, started func(*external.Ports)) error {
 	token, err := cfg.API.Token.Read()
 	if err != nil {
 		return fmt.Errorf("api.token: %w", err)
@@ -110,12 +113,12 @@ func serveVoter(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	ports.Commands = hooks.Runner{DataDir: cfg.DataDir}
 	started(&ports)
 	s := New(cfg, ports, log, version)
-	s.webhooks, passwords.specs = webhooks, s.Specs
+	s.Webhooks, passwords.specs = webhooks, s.Specs
 	s.reloader.apply = func(next *config.Config) error { return s.applyFile(next, passwords) }
-	if disk, ok := ports.Disk.(diskFile); ok {
+	if disk, ok := ports.Disk.(disk.File); ok {
 		s.leaderless.load(disk)
 	}
-	defer s.resume(ports.BootID)()
+	defer s.Inherit(ports.BootID)()
 	go s.reloader.onHangup(ctx)
 	options := server.Options{
 		Token: token, Certificates: ports.Fleet.Certified, Hosts: cfg.Hosts(), ToLeader: peerTransport(ports.Fleet),
@@ -143,17 +146,17 @@ func (s *Sidecar) applyFile(next *config.Config, passwords *logins) error {
 	if err != nil {
 		return err
 	}
-	if settings.Method == (access.Method{}) && s.ports.Fleet.Encrypted() {
+	if settings.Method == (access.Method{}) && s.Ports.Fleet.Encrypted() {
 		return errors.New("neither `secret` nor `tls` is set anymore; restart the sidecar to run without encryption")
 	}
-	listed := slices.DeleteFunc(settings.Members, func(m access.Member) bool { return m.Name == s.cfg.Node })
-	settings.Node, settings.Members = s.cfg.Node, s.greeter.members()
+	listed := slices.DeleteFunc(settings.Members, func(m access.Member) bool { return m.Name == s.Settings.Node })
+	settings.Node, settings.Members = s.Settings.Node, s.Greeter.Members()
 	for _, m := range listed {
 		if !slices.ContainsFunc(settings.Members, func(known access.Member) bool { return known.Name == m.Name }) {
 			settings.Members = append(settings.Members, m)
 		}
 	}
-	if err := s.ports.Fleet.Update(settings); err != nil {
+	if err := s.Ports.Fleet.Update(settings); err != nil {
 		return err
 	}
 	passwords.current.Store(read)
@@ -187,8 +190,8 @@ func newWebhooks(cfg *config.Config, log *slog.Logger) (*events.Webhooks, error)
 
 // runWithAPI runs a node and its API until ctx ends or one of the two fails.
 func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler http.Handler) error {
-	server, served := s.ports.Fleet.Serve(listener, handler)
-	announceStart(&s.cfg, s.log, s.version)
+	server, served := s.Ports.Fleet.Serve(listener, handler)
+	announceStart(&s.Settings, s.Log, s.Version)
 
 	run, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -203,13 +206,13 @@ func runWithAPI(ctx context.Context, s *Sidecar, listener net.Listener, handler 
 	err := s.Run(run)
 	_ = server.Close()
 	if serving := <-served; !errors.Is(serving, http.ErrServerClosed) {
-		err = errors.Join(err, fmt.Errorf("cannot serve the API on %s: %w", s.cfg.API.Listen, serving))
+		err = errors.Join(err, fmt.Errorf("cannot serve the API on %s: %w", s.Settings.API.Listen, serving))
 	}
 	return err
 }
 
 // openProxy sets the ports that voters and agents have. It connects to nothing yet.
-func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Logger) (err error) {
+func openProxy(cfg *config.Config, ports *external.Ports, passwords *logins, log *slog.Logger) (err error) {
 	ports.BootID, err = lease.BootID()
 	if err != nil {
 		return err
@@ -222,7 +225,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 		ports.SaveLease, ports.ReadConfirmed = lease.SaveTo(cfg.Lease.File), proxy.ReadConfirmed(cfg.Lease.File)
 	}
 	if cfg.DataDir != "" {
-		ports.Disk = diskFile{dir: cfg.DataDir, hasRaft: !cfg.IsAgent()}
+		ports.Disk = disk.File{Dir: cfg.DataDir, HasRaft: !cfg.IsAgent()}
 	}
 	ports.Prober = func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober {
 		return probe.New(addr, passwords.adapter(cluster), cfg.Node, onBreak).WatchEvents()
@@ -255,7 +258,7 @@ func openProxy(cfg *config.Config, ports *Ports, passwords *logins, log *slog.Lo
 }
 
 // openServers sets the ports that change servers. The returned function closes their connections.
-func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
+func openServers(ports *external.Ports, passwords *logins, log *slog.Logger) (closeAll func()) {
 	var all sync.Map // a *mysql.Servers for each cluster
 	ports.Passwords = passwords.digests
 	ports.LacksDNS = func(a topology.Addr) bool { return dial.LacksDNS(a.Host()) }
@@ -287,7 +290,7 @@ func openServers(ports *Ports, passwords *logins, log *slog.Logger) (closeAll fu
 }
 
 // openFleet sets the ports to the other voters, and starts Raft.
-func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger) error {
+func openFleet(cfg *config.Config, token string, ports *external.Ports, log *slog.Logger) error {
 	settings, err := cfg.Access()
 	if err != nil {
 		return err
@@ -302,9 +305,9 @@ func openFleet(cfg *config.Config, token string, ports *Ports, log *slog.Logger)
 	}
 	ports.Peer = func(addr string) leader.Peer { return client(addr) }
 	ports.NodeClient = func(addr string) leader.NodeClient { return client(addr) }
-	ports.SetupClient = func(addr string) SetupClient { return client(addr) }
+	ports.SetupClient = func(addr string) external.SetupClient { return client(addr) }
 	state := func() *ledger.State { return ports.Consensus.State() }
-	ports.AskSite = (&siteClients{cfg: cfg, state: state, log: log, links: map[string]*siteLink{}}).ask
+	ports.AskSite = sites.New(cfg, state, dialPeer, log).Ask
 	ports.Greet = func(ctx context.Context, addr string, h peer.Hello) (peer.HelloReply, error) {
 		return client(addr).Hello(ctx, h)
 	}
@@ -328,9 +331,19 @@ func dialPeer(ctx context.Context, _, address string) (net.Conn, error) {
 	return dial.Follow(ctx, &net.Dialer{Timeout: 5 * time.Second}, address)
 }
 
-func (p *Ports) allAgents() (list []publish.Agent) {
-	for _, s := range p.Stores {
-		list = append(list, s.Agents...)
+// checkAccounts returns an error if a server that this node has read would refuse the replication
+// account of a new file.
+func (s *Sidecar) checkAccounts(next *config.Config) error {
+	checked := map[string]bool{}
+	for name, cluster := range s.Specs().Clusters {
+		isMySQL := func(v topology.View) bool { return v.State != nil && v.State.Flavor != string(gtid.MariaDB) }
+		if checked[cluster.Account] || !slices.ContainsFunc(s.Observer.Views(s.Observer.Servers(name)), isMySQL) {
+			continue
+		}
+		checked[cluster.Account] = true
+		if err := next.MySQL.For(cluster.Account).CheckReplicationAccount(false); err != nil {
+			return fmt.Errorf("cluster %s: %w", name, err)
+		}
 	}
-	return list
+	return nil
 }

@@ -18,14 +18,15 @@ import (
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 )
 
 // SupervisedVariable is set to 1 in the environment of an agent that `remora proxy supervise` runs.
 const SupervisedVariable = "REMORA_SUPERVISED"
 
 // serveAgent runs an agent until ctx ends. Then it leaves the fleet, if the file says so.
-func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *logins, log *slog.Logger,
-	version string, started func(*Ports)) error {
+func serveAgent(ctx context.Context, cfg config.Config, ports external.Ports, passwords *logins, log *slog.Logger,
+	version string, started func(*external.Ports)) error {
 	if cfg.DataDir != "" {
 		if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
 			return fmt.Errorf("data_dir: %w", err)
@@ -46,7 +47,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 		}
 		defer listener.Close()
 	}
-	ports.SetupClient = func(addr string) SetupClient { return clients(addr) }
+	ports.SetupClient = func(addr string) external.SetupClient { return clients(addr) }
 	started(&ports)
 	a, err := NewAgent(cfg, ports, func(addr string) Voter { return clients(addr) }, log, version)
 	if err != nil {
@@ -54,7 +55,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports Ports, passwords *
 	}
 	a.IsSupervised, passwords.specs = os.Getenv(SupervisedVariable) == "1", a.Specs
 	a.reloader.apply = passwords.reload
-	defer a.resume(ports.BootID)()
+	defer a.Inherit(ports.BootID)()
 	announceStart(&a.cfg, log, version)
 	if listener != nil {
 		health, _ := plain.Serve(listener, a.handler()) // a probe notices if it ends
@@ -111,7 +112,7 @@ func (a *Agent) handler() http.Handler {
 		}
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		return slices.Concat(a.lease.Metrics().Gather(), a.local.Metrics().Gather()), nil
+		return slices.Concat(a.Lease.Metrics().Gather(), a.Local.Metrics().Gather()), nil
 	}), promhttp.HandlerOpts{MaxRequestsInFlight: scrapesAtOnce}))
 	return mux
 }

@@ -17,15 +17,15 @@ import (
 // sharingFollower returns a follower in a fleet of three nodes that share three servers.
 func sharingFollower() follower {
 	f := newFollower()
-	f.cfg.Sharding = config.Sharding{MinServers: 2, PrimaryObservers: 2, ReplicaObservers: 1}
-	c := f.cfg.Clusters["main"]
+	f.Settings.Sharding = config.Sharding{MinServers: 2, PrimaryObservers: 2, ReplicaObservers: 1}
+	c := f.Settings.Clusters["main"]
 	c.Seeds = []topology.Addr{fake.A, fake.B, "c:3306"}
-	f.cfg.Clusters["main"] = c
+	f.Settings.Clusters["main"] = c
 	return f
 }
 
 func (f follower) watched() (list []topology.Addr) {
-	for _, r := range f.observer.All(nil) {
+	for _, r := range f.Observer.All(nil) {
 		list = append(list, r.Server)
 	}
 	return topology.SortAddrs(list)
@@ -44,7 +44,7 @@ func ownOf(nodes ...string) (list []topology.Addr) {
 func TestASmallFleetIsWatchedAsAWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := sharingFollower()
-		f.cfg.Sharding.MinServers = 4
+		f.Settings.Sharding.MinServers = 4
 		after := f.start(t)
 		after(time.Second)
 		if got := f.watched(); len(got) != 3 {
@@ -121,17 +121,17 @@ func TestTheAnswerToAHeartbeatRequestsReadings(t *testing.T) {
 		if got := f.watched(); len(got) != 3 || len(own) == 3 {
 			t.Errorf("asked for all it watches %v, and %v before", got, own)
 		}
-		f.observer.Mu.Lock()
-		if want := 3 - len(own); f.observer.TemporaryTargets != want {
-			t.Errorf("it counts %d guests, %d are", f.observer.TemporaryTargets, want)
+		f.Observer.Mu.Lock()
+		if want := 3 - len(own); f.Observer.TemporaryTargets != want {
+			t.Errorf("it counts %d guests, %d are", f.Observer.TemporaryTargets, want)
 		}
-		f.observer.Mu.Unlock()
+		f.Observer.Mu.Unlock()
 		f.peer.RequestProbes()
 		after(2 * monitor.TemporaryProbeTime)
-		f.observer.Mu.Lock()
-		defer f.observer.Mu.Unlock()
-		if f.observer.TemporaryTargets != 0 {
-			t.Errorf("when all guests are gone it counts %d", f.observer.TemporaryTargets)
+		f.Observer.Mu.Lock()
+		defer f.Observer.Mu.Unlock()
+		if f.Observer.TemporaryTargets != 0 {
+			t.Errorf("when all guests are gone it counts %d", f.Observer.TemporaryTargets)
 		}
 	})
 }

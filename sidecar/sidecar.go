@@ -15,7 +15,6 @@
 package sidecar
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,34 +24,39 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/sidecar/leader/history"
-	"github.com/remora-ha/remora/sidecar/preflight"
-
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/checkup"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/disk"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/external"
+	"github.com/remora-ha/remora/sidecar/greeter"
 	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/leader/history"
 	"github.com/remora-ha/remora/sidecar/lease"
+	"github.com/remora-ha/remora/sidecar/member"
 	"github.com/remora-ha/remora/sidecar/monitor"
+	"github.com/remora-ha/remora/sidecar/preflight"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/sidecar/reporting"
+	"github.com/remora-ha/remora/sidecar/requests"
+	"github.com/remora-ha/remora/sidecar/router"
+	"github.com/remora-ha/remora/sidecar/status"
 )
 
 // Sidecar is the process of one node. Create it with New and run it with Run.
 type Sidecar struct {
-	*router
-	cfg      config.Config
-	ports    Ports
-	log      *slog.Logger
-	version  string
-	started  time.Time
-	observer *monitor.Monitor
-	sender   *reporting.Sender
+	*member.Member
+	*status.Reporter
+	*checkup.Checkup
+	*requests.Handlers
+
+	started time.Time
+	sender  *reporting.Sender
 	// rendering writes the files of this node that are made from templates.
 	rendering *publish.Renderers
 	tests     *preflight.Tests
@@ -64,82 +68,73 @@ type Sidecar struct {
 	counters *history.Counters
 	alive    atomic.Pointer[time.Time] // end of the last report; nil before the first
 
-	webhooks   *events.Webhooks
 	reloader   *reloader
-	greeter    *greeter
-	examiner   *examiner
 	leaderless leaderless
-	commits    commitWatch
-	views      clusterViews
-	setups     atomic.Pointer[setups] // nil on a follower
-
-	mu   sync.Mutex
-	term *leader.Term // nil on a follower
 }
 
+var _ server.Node = (*Sidecar)(nil)
+
 // New returns a Sidecar. Run closes the ports.
-func New(cfg config.Config, ports Ports, log *slog.Logger, version string) *Sidecar {
+func New(cfg config.Config, ports external.Ports, log *slog.Logger, version string) *Sidecar {
 	cfg.EnableReload()
-	s := &Sidecar{cfg: cfg, ports: ports, log: log, version: version, started: time.Now(),
-		counters: history.NewCounters(time.Now()), webhooks: &events.Webhooks{}}
+	s := &Sidecar{Member: &member.Member{Settings: cfg, Ports: ports, Log: log, Version: version}, started: time.Now(),
+		counters: history.NewCounters(time.Now())}
 	s.leaderless.started = s.started
 	s.build()
 	return s
 }
 
 func (s *Sidecar) build() {
-	if s.ports.Clock == nil {
-		s.ports.Clock = lease.GoClock()
+	if s.Ports.Clock == nil {
+		s.Ports.Clock = lease.GoClock()
 	}
-	if s.ports.Adapters == nil {
-		s.ports.Adapters = func(string) leader.Adapters { return leader.Adapters{} }
+	if s.Ports.Adapters == nil {
+		s.Ports.Adapters = func(string) leader.Adapters { return leader.Adapters{} }
 	}
-	s.router = newRouter(&s.cfg, &s.ports, s.ports.Consensus,
-		func(cluster string) []topology.Addr { return s.observer.Servers(cluster) }, s.log)
-	s.id = s.ports.Consensus.ID()
-	s.reloader = &reloader{cfg: &s.cfg, specs: s.Specs, log: s.log}
-	s.greeter = &greeter{cfg: &s.cfg, raft: s.ports.Consensus, greet: s.ports.Greet, leading: s.leading, log: s.log,
-		isLed: func() bool { return s.lease.Left() > s.cfg.Lease.TTL.D()/2 }, changed: s.updateMembers, retire: s.close}
-	s.observer = monitor.New(&s.cfg, s.router, s.ports.Prober, s.ports.Disk, &s.agreed, s.log)
-	s.local.RoundTrip = func(a topology.Addr) time.Duration {
-		return (&topology.Server{Views: s.observer.Views([]topology.Addr{a})}).RoundTrip().D()
-	}
-	s.examiner = &examiner{
-		cfg: &s.cfg, ports: &s.ports, observer: s.observer, leading: s.leading,
-		specs: s.Specs, nodes: s.voters, nodeClient: s.nodeClient,
-		examineNode: s.ExamineNode, setups: s.examineSetups, reports: make(chan struct{}, maxReports),
+	s.Router = router.New(&s.Settings, &s.Ports, s.Ports.Consensus,
+		func(cluster string) []topology.Addr { return s.Observer.Servers(cluster) }, s.Log)
+	s.ID = s.Ports.Consensus.ID()
+	s.reloader = &reloader{cfg: &s.Settings, specs: s.Specs, log: s.Log}
+	s.Greeter = &greeter.Greeter{Config: &s.Settings, Raft: s.Ports.Consensus, Greet: s.Ports.Greet, Leading: s.Leading, Log: s.Log,
+		IsLed: func() bool { return s.Lease.Left() > s.Settings.Lease.TTL.D()/2 }, Changed: s.updateMembers, Retire: s.Close}
+	s.Observer = monitor.New(&s.Settings, s.Router, s.Ports.Prober, s.Ports.Disk, &s.Agreed, s.Log)
+	s.Local.RoundTrip = func(a topology.Addr) time.Duration {
+		return (&topology.Server{Views: s.Observer.Views([]topology.Addr{a})}).RoundTrip().D()
 	}
 	s.tests = preflight.New(preflight.Dependencies{
-		Tester:   func(cluster string) preflight.Tester { return s.ports.Adapters(cluster).Tester },
-		Examiner: s.ports.ProxyExaminer, Observer: s.observer,
-		Ledger: s.ports.Consensus, IsLeader: func() bool { return s.leading() != nil },
+		Tester:   func(cluster string) preflight.Tester { return s.Ports.Adapters(cluster).Tester },
+		Examiner: s.Ports.ProxyExaminer, Observer: s.Observer,
+		Ledger: s.Ports.Consensus, IsLeader: func() bool { return s.Leading() != nil },
 		Changed: func(cluster string) {
-			if t := s.leading(); t != nil {
+			if t := s.Leading(); t != nil {
 				t.Evidence.Changed.Notify(cluster)
 			}
 		},
 	})
-	s.rendering = &publish.Renderers{Config: &s.cfg, Ledger: s.ports.Consensus, Lease: s.lease, LedgerChanged: &s.agreed,
-		Specs: s.storedSpecs, List: s.ports.Renderers, Log: s.log}
+	s.Reporter = &status.Reporter{Member: s.Member, Notices: s.notices}
+	s.Checkup = checkup.New(s.Member, s.tests, s.nodeClient)
+	s.Handlers = &requests.Handlers{Member: s.Member, Checkup: s.Checkup, Webhooks: &events.Webhooks{},
+		ReloadFile: s.reloader.reload}
+	s.rendering = &publish.Renderers{Config: &s.Settings, Ledger: s.Ports.Consensus, Lease: s.Lease, LedgerChanged: &s.Agreed,
+		Specs: s.StoredSpecs, List: s.Ports.Renderers, Log: s.Log}
 	s.sender = &reporting.Sender{
-		Config: &s.cfg, Started: s.started, Lease: s.lease, Monitor: s.observer, Proxies: &s.local.States.Changed,
-		Leader: s.ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendReport, Log: s.log,
-		Alive: func() { noteAlive(&s.alive) }, IsPausing: s.local.States.IsPausing,
+		Config: &s.Settings, Started: s.started, Lease: s.Lease, Monitor: s.Observer, Proxies: &s.Local.States.Changed,
+		Leader: s.Ports.Consensus.Leader, Describe: s.describeNode, Send: s.sendReport, Log: s.Log,
+		Alive: func() { noteAlive(&s.alive) }, IsPausing: s.Local.States.IsPausing,
 	}
 }
 
 // newTerm creates the components that work while this node is the leader.
 func (s *Sidecar) newTerm(number uint64) *leader.Term {
-	p, known := &s.ports, newSetups()
-	s.setups.Store(known)
+	p := &s.Ports
 	return leader.New(leader.Dependencies{
-		MissingUsers: known.missingUsers,
-		Config:       &s.cfg, Version: s.version, Observer: s.observer, LedgerChanged: &s.agreed, Tests: s.tests,
-		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.webhooks, Problems: s.troubles,
-		NextHandover: &s.nextHandover, Log: s.log, Ports: leader.Ports{
+		MissingUsers: s.BeginTerm(),
+		Config:       &s.Settings, Version: s.Version, Observer: s.Observer, LedgerChanged: &s.Agreed, Tests: s.tests,
+		RecoveryEnds: &s.endings, Counters: s.counters, Webhooks: s.Webhooks, Problems: s.Troubles,
+		NextHandover: &s.nextHandover, Log: s.Log, Ports: leader.Ports{
 			Adapters: p.Adapters, Passwords: p.Passwords, ReadSeed: p.ReadSeed, Manage: s.Manage,
 			IsUntrusted: func(_ string, a topology.Addr) bool {
-				return !s.cfg.Current().Lists(a)
+				return !s.Settings.Current().Lists(a)
 			},
 			NodeClient: s.nodeClient, Peer: s.peer,
 			Commands: p.Commands, Consensus: p.Consensus, Clock: p.Clock,
@@ -150,48 +145,37 @@ func (s *Sidecar) newTerm(number uint64) *leader.Term {
 
 // nodeClient returns the client of another sidecar, or this sidecar itself.
 func (s *Sidecar) nodeClient(name string) leader.NodeClient {
-	if name == s.cfg.Node || s.ports.NodeClient == nil {
+	if name == s.Settings.Node || s.Ports.NodeClient == nil {
 		return s
 	}
-	return s.ports.NodeClient(s.greeter.apiOf(name))
+	return s.Ports.NodeClient(s.Greeter.APIOf(name))
 }
 
-func (s *Sidecar) peer(name string) leader.Peer { return s.ports.Peer(s.greeter.apiOf(name)) }
-
-// voters returns the nodes that are not agents. Before the ledger is loaded, they come from the
-// file.
-func (s *Sidecar) voters() []ledger.Node {
-	if state := s.ports.Consensus.LastKnown(); state.Fleet != "" {
-		return state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent)
-	}
-	return xslices.Map(s.cfg.Nodes, func(n config.Node) ledger.Node {
-		return ledger.Node{Name: n.Name, Raft: n.Raft, API: n.API, Proxy: !n.Witness, Role: ledger.Voter}
-	})
-}
+func (s *Sidecar) peer(name string) leader.Peer { return s.Ports.Peer(s.Greeter.APIOf(name)) }
 
 // updateMembers tells the listeners which certificates belong to voters.
 func (s *Sidecar) updateMembers() {
-	if s.ports.Fleet != nil {
-		s.ports.Fleet.SetMembers(s.greeter.members())
+	if s.Ports.Fleet != nil {
+		s.Ports.Fleet.SetMembers(s.Greeter.Members())
 	}
 }
 
 // notices returns what an operator must correct on this node.
 func (s *Sidecar) notices() []string {
-	list := slices.Concat(s.greeter.notices(), s.reloader.notices())
-	if cfg := s.cfg.Current(); len(cfg.Nodes) == 1 && len(cfg.Join) == 0 && len(s.ports.Consensus.Peers()) > 1 {
+	list := slices.Concat(s.Greeter.Notices(), s.reloader.notices())
+	if cfg := s.Settings.Current(); len(cfg.Nodes) == 1 && len(cfg.Join) == 0 && len(s.Ports.Consensus.Peers()) > 1 {
 		list = append(list, "this node could start a second fleet if its data_dir is ever emptied; add the other "+
 			"voters to `join` in this node's configuration file and run `remora config reload`")
 	}
-	if s.ports.Fleet != nil {
-		list = append(list, s.ports.Fleet.Notices()...)
+	if s.Ports.Fleet != nil {
+		list = append(list, s.Ports.Fleet.Notices()...)
 	}
 	return list
 }
 
 // sendReport sends a report to the leader, which may be this node.
 func (s *Sidecar) sendReport(ctx context.Context, leader string, h peer.Report) (peer.ReportReply, error) {
-	if leader == s.cfg.Node {
+	if leader == s.Settings.Node {
 		return s.SubmitReport(ctx, h)
 	}
 	return s.peer(leader).SubmitReport(ctx, h)
@@ -204,19 +188,19 @@ func (s *Sidecar) Run(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var loops sync.WaitGroup
-	s.start(ctx, &loops, &s.ports, s.noteChange)
-	loops.Go(func() { s.observer.Run(ctx) })
+	s.Start(ctx, &loops, &s.Ports, s.noteChange)
+	loops.Go(func() { s.Observer.Run(ctx) })
 	loops.Go(func() { s.sender.Run(ctx) })
 	loops.Go(func() { s.tests.Run(ctx) })
-	loops.Go(func() { s.reloader.compareAlways(ctx, &s.agreed) })
+	loops.Go(func() { s.reloader.compareAlways(ctx, &s.Agreed) })
 	loops.Go(func() { fail(s.lead(ctx)) })
-	if s.ports.Greet != nil {
-		loops.Go(func() { s.greeter.run(ctx) })
+	if s.Ports.Greet != nil {
+		loops.Go(func() { s.Greeter.Run(ctx) })
 	}
-	if s.ports.Disk != nil {
-		loops.Go(func() { s.observer.KeepReadings(ctx) })
-		loops.Go(func() { s.leaderless.keep(ctx, s.lease, s.ports.Disk) })
-		loops.Go(func() { s.watchCommits(ctx) })
+	if s.Ports.Disk != nil {
+		loops.Go(func() { s.Observer.KeepReadings(ctx) })
+		loops.Go(func() { s.leaderless.keep(ctx, s.Lease, s.Ports.Disk) })
+		loops.Go(func() { s.WatchCommits(ctx) })
 	}
 	loops.Go(func() { s.rendering.Run(ctx) })
 	loops.Wait()
@@ -227,11 +211,11 @@ func (s *Sidecar) Run(ctx context.Context) error {
 
 	bounded, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	err := s.ports.Consensus.Close(bounded)
-	if s.ports.Proxy != nil {
-		s.ports.Proxy.Close()
+	err := s.Ports.Consensus.Close(bounded)
+	if s.Ports.Proxy != nil {
+		s.Ports.Proxy.Close()
 	}
-	for _, agent := range s.ports.allAgents() {
+	for _, agent := range s.Ports.AllAgents() {
 		agent.Close()
 	}
 	if err != nil {
@@ -252,27 +236,27 @@ func (s *Sidecar) lead(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case raftTerm, ok := <-s.ports.Consensus.Terms():
+		case raftTerm, ok := <-s.Ports.Consensus.Terms():
 			if !ok {
 				return s.awaitDisk(ctx)
 			}
 			run, cancel := context.WithCancel(raftTerm.Ctx)
 			stop := context.AfterFunc(ctx, cancel) // Raft stops after the loops, so its context ends later
-			s.foundFleet(run)
+			s.FoundFleet(run)
 			t := s.newTerm(raftTerm.Number)
-			s.setTerm(t)
-			s.log.Info("leadership acquired", "term", raftTerm.Number)
+			s.SetTerm(t)
+			s.Log.Info("leadership acquired", "term", raftTerm.Number)
 			var comparing sync.WaitGroup
-			if s.ports.SetupClient != nil {
-				comparing.Go(func() { s.compareProxies(run, s.setups.Load()) })
+			if s.Ports.SetupClient != nil {
+				comparing.Go(func() { s.CompareProxies(run) })
 			}
 			t.Run(run)
 			stop()
 			cancel()
 			comparing.Wait()
-			s.setups.Store(nil)
-			s.setTerm(nil)
-			s.log.Info("leadership lost", "term", raftTerm.Number)
+			s.EndTerm()
+			s.SetTerm(nil)
+			s.Log.Info("leadership lost", "term", raftTerm.Number)
 		}
 	}
 }
@@ -280,8 +264,8 @@ func (s *Sidecar) lead(ctx context.Context) error {
 // awaitDisk waits until the disk answers. Meanwhile this node has no Raft and no lease from a
 // leader.
 func (s *Sidecar) awaitDisk(ctx context.Context) error {
-	for ctx.Err() == nil && len(s.troubles()) > 0 {
-		async.Sleep(ctx, diskTestInterval)
+	for ctx.Err() == nil && len(s.Troubles()) > 0 {
+		async.Sleep(ctx, disk.TestInterval)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -289,38 +273,15 @@ func (s *Sidecar) awaitDisk(ctx context.Context) error {
 	return ErrLeftFleet
 }
 
-func (s *Sidecar) setTerm(t *leader.Term) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t != nil {
-		t.Evidence.Leases.Begin(s.ports.Clock().Boot, s.ports.Consensus.State().Nodes)
-	}
-	s.term = t
-}
-
-// leading returns the current term; nil on a follower.
-func (s *Sidecar) leading() *leader.Term {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.term
-}
-
-// errFollower is the answer of a follower to a request that only the leader can execute.
-func (s *Sidecar) errFollower(what string) error {
-	leader, _ := s.ports.Consensus.Leader()
-	return fmt.Errorf("cannot %s: %s is %w (leader: %s)", what, s.cfg.Node, api.ErrNotLeader,
-		cmp.Or(leader, "unknown"))
-}
-
 // describeNode returns what this node reports about itself in a report.
 func (s *Sidecar) describeNode() peer.Report {
-	h, self := s.describe(), s.cfg.Self()
-	h.ID, h.Raft, h.API, h.Version = s.ports.Consensus.ID(), self.Raft, self.API, s.version
-	h.Files, h.Problems, h.LoginFailures = s.rendering.Files(), s.troubles(), s.tests.LoginFailures()
-	h.Notices, h.Undefined = append(s.notices(), s.webhooks.Notices()...), len(s.reloader.last().undefined)
-	h.WithoutLeader = topology.Duration(s.leaderless.duration(s.lease))
-	if s.ports.Passwords != nil {
-		_, h.PasswordDigest = s.ports.Passwords("")
+	h, self := s.Describe(), s.Settings.Self()
+	h.ID, h.Raft, h.API, h.Version = s.Ports.Consensus.ID(), self.Raft, self.API, s.Version
+	h.Files, h.Problems, h.LoginFailures = s.rendering.Files(), s.Troubles(), s.tests.LoginFailures()
+	h.Notices, h.Undefined = append(s.notices(), s.Webhooks.Notices()...), len(s.reloader.last().undefined)
+	h.WithoutLeader = topology.Duration(s.leaderless.duration(s.Lease))
+	if s.Ports.Passwords != nil {
+		_, h.PasswordDigest = s.Ports.Passwords("")
 	}
 	return h
 }
@@ -328,7 +289,7 @@ func (s *Sidecar) describeNode() peer.Report {
 // noteChange counts and records what a change of the ledger means for this node.
 func (s *Sidecar) noteChange(before, after *ledger.State, clusters []string) {
 	s.counters.Note(before, after, clusters)
-	if _, current := s.lease.LedgerIsCurrent(before.Index); current && s.lease.Left() > 0 {
+	if _, current := s.Lease.LedgerIsCurrent(before.Index); current && s.Lease.Left() > 0 {
 		s.endings.Note(before, after, clusters)
 	}
 	s.updateMembers()

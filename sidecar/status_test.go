@@ -22,14 +22,14 @@ func TestTheStatusOfSharedServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
 		f.raft.LeaderName = "n1"
-		f.cfg.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
+		f.Settings.Nodes = []config.Node{{Name: "n1", API: "n1:1", Witness: true}, {Name: "n2", API: "n2:1", Witness: true},
 			{Name: "n3", API: "n3:1", Witness: true}}
-		f.cfg.Sharding = config.Sharding{MinServers: 1, PrimaryObservers: 2, ReplicaObservers: 1}
+		f.Settings.Sharding = config.Sharding{MinServers: 1, PrimaryObservers: 2, ReplicaObservers: 1}
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main",
 			Addrs: []topology.Addr{fake.A, fake.B, fake.C}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A,
 			Readers: []topology.Reader{{Addr: fake.B, Weight: 1}, {Addr: fake.C, Weight: 1}}}})
-		f.observer.Sharing.Store(true)
+		f.Observer.Sharing.Store(true)
 		evidence := f.lead().Evidence
 		for _, node := range []string{"n2", "n3"} {
 			h := peer.Report{Node: node, ID: node, Proxy: true, Seq: 1, Started: f.started, ProbeGroup: "all"}
@@ -66,7 +66,7 @@ func TestTheStatusOfSharedServers(t *testing.T) {
 			}
 		}
 
-		fake.AdvanceTime(f.cfg.Clusters["main"].Policy.Detection.MaxAge.D())
+		fake.AdvanceTime(f.Settings.Clusters["main"].Policy.Detection.MaxAge.D())
 		if i := f.Status().Clusters[0].Servers[0]; len(i.Observers) > 0 || i.ReadingAge == nil {
 			t.Errorf("nobody has looked at %s for long, the status says %+v, read %v ago", i.Addr, i.Observers, i.ReadingAge)
 		}
@@ -77,10 +77,10 @@ func TestTheStatusOfSharedServers(t *testing.T) {
 func TestTheStatusNamesDataCenters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		cluster := f.cfg.Clusters["main"]
+		cluster := f.Settings.Clusters["main"]
 		cluster.Policy.Servers = []policy.ServerRule{{Match: string(fake.A), DataCenter: "east"}}
-		f.cfg.Clusters["main"] = cluster
-		f.raft.Follow(&f.cfg)
+		f.Settings.Clusters["main"] = cluster
+		f.raft.Follow(&f.Settings)
 		f.raft.MustApply(t, ledger.Command{Discover: &ledger.Discover{Cluster: "main", Addrs: []topology.Addr{fake.A}}})
 		f.raft.MustApply(t, ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: fake.A}})
 		if got := f.Status().Clusters[0].Servers[0].DataCenter; got != "east" {

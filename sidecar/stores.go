@@ -7,12 +7,13 @@ import (
 	"github.com/remora-ha/remora/kv/consul"
 	"github.com/remora-ha/remora/kv/zookeeper"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/publish"
 	"github.com/remora-ha/remora/templates"
 )
 
 // openStores creates the publishers and renderers. They connect later.
-func openStores(cfg *config.Config, ports *Ports, log *slog.Logger) error {
+func openStores(cfg *config.Config, ports *external.Ports, log *slog.Logger) error {
 	for i := range cfg.Consul {
 		store, err := openStore(&cfg.Consul[i])
 		if err != nil {

@@ -33,14 +33,14 @@ func TestAnUnsavedProxyConfigurationIsReported(t *testing.T) {
 		f := newFollower()
 		var full atomic.Bool
 		full.Store(true)
-		f.ports.Proxy = fullDiskProxy{f.proxy, &full}
+		f.Ports.Proxy = fullDiskProxy{f.proxy, &full}
 		f.build()
 		f.start(t)
 		f.routed(t)
 		told := func() topology.Proxy {
 			<-time.After(3 * proxy.CheckInterval)
 			synctest.Wait()
-			return f.local.States.All()["main"]
+			return f.Local.States.All()["main"]
 		}
 		if p := told(); p.Mode != topology.Open || !strings.Contains(p.Error, "disk is full") {
 			t.Errorf("the leader is told %+v", p)

@@ -4,13 +4,14 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/sidecar/external"
 )
 
 // CheckIdentity returns a function that refuses changes of the wrong server. The server at the
 // address may not be the known one, or it may be the primary under another name. The function is
 // called after the server has reported its ID, because an address can lead to another server at any
 // time.
-func CheckIdentity(ports *Ports, cluster string) func(a topology.Addr, id string) error {
+func CheckIdentity(ports *external.Ports, cluster string) func(a topology.Addr, id string) error {
 	return func(a topology.Addr, id string) error {
 		cl := ports.Consensus.State().Clusters[cluster]
 		server, _ := cl.Server(a)

@@ -15,7 +15,7 @@ func TestWhichServersAreAdmitted(t *testing.T) {
 	f.routed(t)
 	f.raft.MustApply(t, ledger.Command{Identify: &ledger.Identify{Cluster: "main",
 		Servers: []model.Record{{Addr: fake.A, Identity: topology.Identity{ServerID: 1, Machine: "m"}}}}})
-	admits := CheckIdentity(&f.ports, "main")
+	admits := CheckIdentity(&f.Ports, "main")
 	tests := []struct {
 		at      topology.Addr
 		id      string

@@ -16,26 +16,26 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lease")
 	synctest.Test(t, func(t *testing.T) {
 		f := newFollower()
-		f.cfg.Lease.File = file
+		f.Settings.Lease.File = file
 		clock := hostClock()
-		f.ports.Clock = clock
+		f.Ports.Clock = clock
 		f.build()
-		f.leaseFile = lease.NewFile(&f.cfg, f.lease, f.storedSpecs, f.observer.Servers, "b1")
+		f.LeaseFile = lease.NewFile(&f.Settings, f.Lease, f.StoredSpecs, f.Observer.Servers, "b1")
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		go func() { f.leaseFile.Keep(ctx, f.cfg.Lease.ReportInterval.D(), f.log); close(done) }()
+		go func() { f.LeaseFile.Keep(ctx, f.Settings.Lease.ReportInterval.D(), f.Log); close(done) }()
 		synctest.Wait()
 		var last lease.Record
-		asked := f.lease.StampRequest()
+		asked := f.Lease.StampRequest()
 		for i := range 40 {
 			if i%5 != 4 { // otherwise the same answer arrives again
-				asked = f.lease.StampRequest()
+				asked = f.Lease.StampRequest()
 			}
 			<-time.After(time.Duration(i%7) * 30 * time.Millisecond)
 			if i%9 != 8 { // otherwise there is no new lease
-				reply := peer.ReportReply{Lease: f.cfg.Lease.TTL}
-				f.lease.Renew(asked, reply)
-				f.lease.Renew(lease.Request{At: asked.At - time.Second}, reply) // an older answer arrives late
+				reply := peer.ReportReply{Lease: f.Settings.Lease.TTL}
+				f.Lease.Renew(asked, reply)
+				f.Lease.Renew(lease.Request{At: asked.At - time.Second}, reply) // an older answer arrives late
 			}
 			synctest.Wait()
 			raw, err := os.ReadFile(file)
@@ -46,7 +46,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if left := f.lease.Left(); n.UntilBoottimeNs-clock().Boot > left {
+			if left := f.Lease.Left(); n.UntilBoottimeNs-clock().Boot > left {
 				t.Fatalf("the file says %s, the holder has %s", n.UntilBoottimeNs-clock().Boot, left)
 			}
 			if n.UntilBoottimeNs < last.UntilBoottimeNs || n.WriterHostgroups["main"] != 10 || n.Node != "n1" {
@@ -54,7 +54,7 @@ func TestTheLeaseFilePromisesNoMoreThanTheHolderHas(t *testing.T) {
 			}
 			last = n
 		}
-		if left := f.lease.Left(); left-(last.UntilBoottimeNs-clock().Boot) > f.cfg.Lease.ReportInterval.D()+210*time.Millisecond {
+		if left := f.Lease.Left(); left-(last.UntilBoottimeNs-clock().Boot) > f.Settings.Lease.ReportInterval.D()+210*time.Millisecond {
 			t.Errorf("the file lags behind: %s of %s", last.UntilBoottimeNs-clock().Boot, left)
 		}
 		stop()

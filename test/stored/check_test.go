@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/raft/consensus"
-	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/offline"
 )
 
-func (s sample) check() sidecar.DataCheck {
-	return sidecar.CheckData(&config.Config{Node: "node1", DataDir: s.data})
+func (s sample) check() offline.DataCheck {
+	return offline.CheckData(&config.Config{Node: "node1", DataDir: s.data})
 }
 
 func (s sample) edit(t *testing.T, pattern, old, now string) {
@@ -38,9 +38,10 @@ func TestConfigCheckSaysWhetherTheDataOpen(t *testing.T) {
 		"oldest release, running":   {sample: "51d0e16a", isRunning: true, problem: "Stop the sidecars on all nodes"},
 		"open operation":            {sample: "51d0e16a-open", problem: "remora operation cancel"},
 		"unknown command":           {sample: "c39fbaf1", file: "raft.db", old: `"conclude"`, now: `"finished"`, problem: "finished"},
-		"damaged snapshot":          {sample: "c39fbaf1", file: "snapshots/*/state.bin", old: "main", now: "mean", problem: "cannot read"},
-		"damaged routes":            {sample: "c39fbaf1", file: "acknowledged.json", old: "}", now: "", problem: "acknowledged.json"},
-		"another node":              {sample: "c39fbaf1", file: "node.json", old: "node1", now: "node2", problem: "node2"},
+		"damaged snapshot": {sample: "c39fbaf1", file: "snapshots/*/state.bin", old: "main", now: "mean",
+			problem: "cannot read"},
+		"damaged routes": {sample: "c39fbaf1", file: "acknowledged.json", old: "}", now: "", problem: "acknowledged.json"},
+		"another node":   {sample: "c39fbaf1", file: "node.json", old: "node1", now: "node2", problem: "node2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/raft/ledger"
-	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 )
@@ -41,7 +41,7 @@ type walk struct {
 }
 
 // watch wraps the dependencies through which the sidecar makes changes.
-func (w *walk) watch(p *sidecar.Ports) {
+func (w *walk) watch(p *external.Ports) {
 	p.Consensus = commits{p.Consensus, w}
 	inner := p.Adapters
 	p.Adapters = func(cluster string) leader.Adapters {
@@ -64,11 +64,11 @@ func (a acts) Do(ctx context.Context, step model.Step) error {
 
 // commits are the commits of a recovery.
 type commits struct {
-	sidecar.Consensus
+	external.Consensus
 	walk *walk
 }
 
-// Apply implements sidecar.Consensus.
+// Apply implements external.Consensus.
 func (c commits) Apply(ctx context.Context, cmd ledger.Command) (res ledger.Result, err error) {
 	what := ""
 	switch {

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 )
 
 // This file simulates changes of the members and of the configuration.
@@ -59,7 +60,7 @@ func configureSpare(cfg *config.Config) {
 }
 
 // startAgent is the part of [node.start] for an agent.
-func (n *node) startAgent(p *process, cfg config.Config, ports sidecar.Ports) (err error) {
+func (n *node) startAgent(p *process, cfg config.Config, ports external.Ports) (err error) {
 	voters := func(addr string) sidecar.Voter { return peerClient{p, n.w.nodeAt(addr)} }
 	p.agent, err = sidecar.NewAgent(cfg, ports, voters, n.log(), "world")
 	if err != nil {

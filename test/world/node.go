@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/lease"
 )
@@ -86,7 +87,7 @@ func (n *node) start() error {
 	p.ctx, p.stop = context.WithCancel(n.w.ctx)
 	cfg := n.w.config(n.name)
 	log := n.log()
-	ports := sidecar.Ports{
+	ports := external.Ports{
 		Prober: p.prober, Proxy: admin{p, n.proxy}, Cutoff: n.w.cutoff(p), ProxyConnectionLost: p.broke, Clock: p.clock,
 		Disk: diskPort{n.disk}, BootID: bootID, Routes: n.disk.storedRoutes(), SaveLease: p.saveLease, Greet: p.greet,
 		ReadConfirmed: n.readConfirmed,

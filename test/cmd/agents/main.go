@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/config"
+	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/monitor"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -51,7 +52,7 @@ func (m *agents) execute(text string) error {
 	if err != nil {
 		return err
 	}
-	a, err := sidecar.NewAgent(cfg, sidecar.Ports{Proxy: &fake.Proxy{},
+	a, err := sidecar.NewAgent(cfg, external.Ports{Proxy: &fake.Proxy{},
 		Prober: func(string, topology.Addr, func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View { return topology.View{} })
 		}}, voters, log, "devel")

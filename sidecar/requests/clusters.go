@@ -1,0 +1,114 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+// Manage ends the observe mode of a cluster. It is the only way into management: the leader also
+// calls it for each new cluster with `mode: manage`.
+func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return api.ManageReply{}, err
+	}
+	var report diagnostics.Report
+	if !r.Force && s.Observes(cluster) && s.Ports.Adapters(cluster).Examiner != nil {
+		if report, err = s.Checkup.Examine(ctx, cluster); err != nil {
+			return api.ManageReply{}, err
+		}
+	}
+	return d.Manage(ctx, r, doctor.Refusals(&report))
+}
+
+// TestHook runs a hook inside the service of the leader.
+func (s *Handlers) TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (model.HookResult, error) {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return model.HookResult{}, err
+	}
+	return d.TestHook(ctx, r)
+}
+
+// Release returns a cluster to observe mode.
+func (s *Handlers) Release(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return api.ManageReply{}, err
+	}
+	return d.Release(ctx, r)
+}
+
+// Snapshot returns all data on which a decision about the cluster depends.
+func (s *Handlers) Snapshot(cluster string) (model.Input, error) {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return model.Input{}, err
+	}
+	return d.WithLeaderState(d.InputOf(nil)), nil
+}
+
+// Trend returns the lag and the commit time of a cluster in the last hour.
+func (s *Handlers) Trend(cluster string) (api.Trend, error) {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return api.Trend{}, err
+	}
+	return d.Trend(), nil
+}
+
+// KV compares the data of a cluster in every store with the expected data. If submit is true, it
+// publishes them again first.
+func (s *Handlers) KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error) {
+	t, err := s.TermFor(cluster)
+	if err != nil {
+		return nil, err
+	}
+	if len(t.Stores) == 0 {
+		return nil, fmt.Errorf("%w: neither Consul nor ZooKeeper is configured; add `consul` or `zookeeper` to the "+
+			"configuration",
+			api.ErrBadInput)
+	}
+	list := make([]topology.Stored, len(t.Stores))
+	var asking sync.WaitGroup
+	for i, p := range t.Stores {
+		asking.Go(func() {
+			d, ok := p.Document(cluster)
+			if !ok {
+				list[i] = topology.Stored{Store: p.Store.Name,
+					Error: "Remora is not publishing keys for this cluster, which is in observe mode or has no primary yet"}
+				return
+			}
+			var err error
+			if submit {
+				err = p.Publish(ctx, d)
+			}
+			list[i] = p.Show(ctx, d)
+			if err != nil {
+				list[i].Error = topology.ErrorText(err)
+			}
+		})
+	}
+	asking.Wait()
+	return list, nil
+}
+
+// SiteReport returns the report of this site about a cluster. The error does not reveal which
+// other clusters exist.
+func (s *Handlers) SiteReport(_ context.Context, cluster string, q api.SiteQuestion) (model.SiteReport, error) {
+	if s.Specs().Clusters[cluster].Upstream.Site == "" {
+		return model.SiteReport{}, fmt.Errorf("%w: no cluster %q has an upstream.site here", api.ErrNotFound, cluster)
+	}
+	ctl, err := s.Controller(cluster)
+	if err != nil {
+		return model.SiteReport{}, err
+	}
+	return ctl.SiteReport(q.HasNews)
+}

@@ -1,0 +1,55 @@
+package requests
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/httpapi/server"
+	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/checkup"
+	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/member"
+)
+
+// Handlers answer the requests of operators and of other nodes.
+type Handlers struct {
+	*member.Member
+	Checkup  *checkup.Checkup
+	Webhooks *events.Webhooks
+	// ReloadFile reads the file of this node again.
+	ReloadFile func() (api.ReloadReply, error)
+}
+
+// commit commits the command of an operator with the operator's name. Requests without a name have
+// only that of the token.
+func (s *Handlers) commit(ctx context.Context, what string, cmd ledger.Command) error {
+	t := s.Leading()
+	if t == nil {
+		return s.FollowerError(what)
+	}
+	cmd.By = cmp.Or(cmd.By, server.CallerOf(ctx))
+	switch res, err := t.Proposer.Commit(ctx, cmd); {
+	case res.Rule == ledger.RuleUnknown && cmd.RevokeToken != nil:
+		return fmt.Errorf("%w: %s", api.ErrNotFound, res.Refused)
+	case res.IsRefused():
+		return &api.RefusedError{Message: res.Refused}
+	case err != nil:
+		return fmt.Errorf("the request to %s failed: %w", what, err)
+	}
+	return nil
+}
+
+// submit commits the command of an operator.
+func (s *Handlers) submit(ctx context.Context, cluster string, cmd ledger.Command) error {
+	d, err := s.Controller(cluster)
+	if err != nil {
+		return err
+	}
+	if _, ok := s.Ports.Consensus.State().Clusters[cluster]; !ok {
+		return api.Refusef("nothing was changed, because cluster %s has no primary yet; %s",
+			cluster, d.LastExamination().Decision.Message)
+	}
+	return s.commit(ctx, "update cluster "+cluster, cmd)
+}

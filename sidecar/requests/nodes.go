@@ -1,0 +1,69 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/httpapi/server"
+	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader"
+)
+
+// termAndNode returns the current term and a node of its fleet.
+func (s *Handlers) termAndNode(what, name string) (*leader.Term, ledger.Node, error) {
+	t := s.Leading()
+	n, ok := s.Ports.Consensus.State().Nodes[name]
+	switch {
+	case t == nil:
+		return nil, n, s.FollowerError(what)
+	case !ok:
+		return nil, n, fmt.Errorf("node %.100q: %w; see `remora node list`", name, api.ErrNotFound)
+	}
+	return t, n, nil
+}
+
+// DrainNode makes a node fence its proxy after its drain time, or returns it to service.
+func (s *Handlers) DrainNode(ctx context.Context, name string, r api.DrainRequest) error {
+	_, n, err := s.termAndNode("drain a node", name)
+	if err != nil {
+		return err
+	}
+	phase := ledger.Draining
+	if r.Cancel {
+		phase = ""
+	} else if cluster := s.Ports.Consensus.State().OnlyServedBy(&n); cluster != "" {
+		return api.Refusef("cannot drain %s: its proxy is the last one in service for cluster %s", name, cluster)
+	}
+	return s.commit(ctx, "drain "+name, ledger.Command{By: r.By, SetPhase: &ledger.SetPhase{Name: name, Phase: phase}})
+}
+
+// RemoveNode removes a node from the fleet.
+func (s *Handlers) RemoveNode(ctx context.Context, name string, r api.RemoveRequest) error {
+	t, n, err := s.termAndNode("remove a node", name)
+	if err != nil {
+		return err
+	}
+	return t.RemoveNode(ctx, n, r)
+}
+
+// ConfirmFenced records that the proxy of a silent node routes no writes, because an operator says
+// so. For example, the proxy was stopped or its host is switched off. This is valid until the node
+// reports again or the leader changes.
+func (s *Handlers) ConfirmFenced(ctx context.Context, name string) error {
+	t, _, err := s.termAndNode("mark a node as fenced", name)
+	if err != nil {
+		return err
+	}
+	if !t.Evidence.SetFenced(name, s.Ports.Clock().Boot) {
+		return api.Refusef("cannot mark %s as fenced: its sidecar recently sent a report. "+
+			"Stop the sidecar and its ProxySQL, and try again after the lease expires", name)
+	}
+	s.Log.Warn("operator marked a proxy as fenced", "node", name)
+	t.Recorder.Add(event.Event{Kind: event.NodeFenced, By: server.CallerOf(ctx),
+		Message: "An operator marked the proxy on " + name + " as fenced.",
+		Details: map[string]string{"node": name}})
+	t.Evidence.Changed.Notify()
+	return nil
+}
