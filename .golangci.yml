@@ -109,7 +109,7 @@ linters:
       - path: ^test/scene/steps\.go # one case for each act
         linters: [cyclop, funlen]
       # They start programs and speak old protocols, and are no part of the product.
-      - path: ^test/
+      - path: ^(test|tools)/
         linters: [gosec]
 
 formatters:

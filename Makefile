@@ -110,7 +110,7 @@ sabotage: ## Prove that the simulation finds deliberate mistakes; a stage of tes
 
 generate: ## Update the reference, the OpenAPI document, the schema of the configuration, and the web UI
 	@scripts/deps build
-	go run ./test/schemas/cmd/schemas
+	go run ./tools/generate/cmd/generate
 	go test ./sidecar -run TestEveryMetricIsDocumented -update
 	@$(MAKE) --no-print-directory web
 

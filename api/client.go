@@ -92,31 +92,6 @@ func (e *Error) Unwrap() error {
 	}
 }
 
-// Status returns the state of the sidecars and the clusters.
-func (c *Client) Status(ctx context.Context) (s Status, err error) {
-	return s, c.call(ctx, GetStatus.at(), nil, &s)
-}
-
-// Fleet returns the overview of all clusters.
-func (c *Client) Fleet(ctx context.Context) (f Fleet, err error) {
-	return f, c.call(ctx, GetFleet.at(), nil, &f)
-}
-
-// Cluster returns the status of one cluster.
-func (c *Client) Cluster(ctx context.Context, name string) (s ClusterStatus, err error) {
-	return s, c.call(ctx, GetCluster.at(name), nil, &s)
-}
-
-// Topology returns the replication tree of a cluster.
-func (c *Client) Topology(ctx context.Context, cluster string) (t TopologyReply, err error) {
-	return t, c.call(ctx, GetTopology.at(cluster), nil, &t)
-}
-
-// Snapshot returns all data on which the leader bases its decisions about a cluster.
-func (c *Client) Snapshot(ctx context.Context, cluster string) (s model.Input, err error) {
-	return s, c.call(ctx, GetSnapshot.at(cluster), nil, &s)
-}
-
 // Recover requests a switchover or a forced failover, as the kind in the request says.
 func (c *Client) Recover(ctx context.Context, cluster string, r RecoveryRequest) (reply RecoveryReply, err error) {
 	endpoint := StartSwitchover
@@ -141,16 +116,6 @@ func (c *Client) Report(ctx context.Context, id, format string) (text []byte, er
 	return text, c.call(ctx, GetReport.at(id).withQuery("format="+url.QueryEscape(format)), nil, &text)
 }
 
-// Acknowledge ends the anti-flap period of a cluster.
-func (c *Client) Acknowledge(ctx context.Context, cluster string, r AcknowledgeRequest) error {
-	return c.call(ctx, Acknowledge.at(cluster), r, nil)
-}
-
-// Downtime starts or ends the downtime of a server.
-func (c *Client) Downtime(ctx context.Context, cluster string, r DowntimeRequest) error {
-	return c.call(ctx, SetDowntime.at(cluster), r, nil)
-}
-
 // Pause pauses the automatic actions of a cluster. An empty name means all clusters, also later
 // ones.
 func (c *Client) Pause(ctx context.Context, cluster string, r PauseRequest) (reply PauseReply, err error) {
@@ -166,56 +131,6 @@ func (c *Client) Resume(ctx context.Context, cluster string, r ResumeRequest) er
 		return c.call(ctx, ResumeFleet.at(), r, nil)
 	}
 	return c.call(ctx, ResumeCluster.at(cluster), r, nil)
-}
-
-// Manage ends the observe mode of a cluster.
-func (c *Client) Manage(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
-	return reply, c.call(ctx, ManageCluster.at(cluster), r, &reply)
-}
-
-// Release returns a cluster to observe mode, and removes Remora's changes from every proxy.
-func (c *Client) Release(ctx context.Context, cluster string, r ManageRequest) (reply ManageReply, err error) {
-	return reply, c.call(ctx, ReleaseCluster.at(cluster), r, &reply)
-}
-
-// Upgrade raises the format version of the fleet to the newest that all sidecars support.
-func (c *Client) Upgrade(ctx context.Context, r UpgradeRequest) (reply UpgradeReply, err error) {
-	return reply, c.call(ctx, UpgradeFleet.at(), r, &reply)
-}
-
-// Cancel cancels the running recovery of a cluster before its point of no return.
-func (c *Client) Cancel(ctx context.Context, cluster string, r CancelRequest) (reply CancelReply, err error) {
-	return reply, c.call(ctx, CancelRecovery.at(cluster), r, &reply)
-}
-
-// SetWritable makes the read-only primary of a cluster writable, if that is safe.
-func (c *Client) SetWritable(ctx context.Context, cluster string, r WritableRequest) (reply WritableReply, err error) {
-	return reply, c.call(ctx, SetWritable.at(cluster), r, &reply)
-}
-
-// ConfirmData ends the doubts about a server.
-func (c *Client) ConfirmData(ctx context.Context, cluster string, r ConfirmDataRequest) error {
-	return c.call(ctx, ConfirmData.at(cluster), r, nil)
-}
-
-// Trend returns the lag and the commit time of a cluster in the last hour.
-func (c *Client) Trend(ctx context.Context, cluster string) (reply Trend, err error) {
-	return reply, c.call(ctx, GetTrend.at(cluster), nil, &reply)
-}
-
-// Forget removes a server from a cluster.
-func (c *Client) Forget(ctx context.Context, cluster, server string) error {
-	return c.call(ctx, ForgetServer.at(cluster, server), nil, nil)
-}
-
-// TransferLeadership makes another sidecar the leader.
-func (c *Client) TransferLeadership(ctx context.Context, r LeaderRequest) (reply LeaderReply, err error) {
-	return reply, c.call(ctx, TransferLeadership.at(), r, &reply)
-}
-
-// ConfirmFenced confirms, for an operator, that the proxy of a silent node sends no writes.
-func (c *Client) ConfirmFenced(ctx context.Context, name string) error {
-	return c.call(ctx, ConfirmFenced.at(name), nil, nil)
 }
 
 // KV compares the content of all external stores with the route of a cluster. If submit is true,
@@ -235,26 +150,6 @@ func (c *Client) Examine(ctx context.Context, cluster string) (r diagnostics.Rep
 		t = t.withQuery("cluster=" + url.QueryEscape(cluster))
 	}
 	return r, c.call(ctx, t, nil, &r)
-}
-
-// ApplyFix corrects settings. Each [doctor.Fix] must be in the current report of Examine.
-func (c *Client) ApplyFix(ctx context.Context, r FixRequest) (reply FixReply, err error) {
-	return reply, c.call(ctx, ApplyFix.at(), r, &reply)
-}
-
-// Tokens returns the API tokens without their secrets.
-func (c *Client) Tokens(ctx context.Context) (list []TokenStatus, err error) {
-	return list, c.call(ctx, ListTokens.at(), nil, &list)
-}
-
-// CreateToken creates an API token. Only this answer contains its secret.
-func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (reply TokenReply, err error) {
-	return reply, c.call(ctx, CreateToken.at(), r, &reply)
-}
-
-// RevokeToken removes an API token.
-func (c *Client) RevokeToken(ctx context.Context, name string) error {
-	return c.call(ctx, RevokeToken.at(name), nil, nil)
 }
 
 // Do sends one request with the JSON of in, and decodes the answer into out. Both may be nil. A
@@ -374,10 +269,4 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 		}
 	}
 	return fmt.Errorf("%s: %w: %w", c.name, ErrConnectionClosed, cmp.Or(lines.Err(), io.EOF))
-}
-
-// TestHook runs a hook on the leader. The result says whether the hook has failed.
-func (c *Client) TestHook(ctx context.Context, cluster string, r HookTestRequest) (reply model.HookResult,
-	err error) {
-	return reply, c.call(ctx, RunHookTest.at(cluster), r, &reply)
 }

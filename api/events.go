@@ -55,11 +55,6 @@ func (c *Client) Events(ctx context.Context, q EventQuery) (reply EventsReply, e
 	return reply, c.call(ctx, ListEvents.at().withQuery(q.encode()), nil, &reply)
 }
 
-// TestWebhook sends a test event to a webhook, and returns the error of the receiver.
-func (c *Client) TestWebhook(ctx context.Context, name string) error {
-	return c.call(ctx, SendTestEvent.at(name), nil, nil)
-}
-
 // FollowEvents calls do for each event after q.After until ctx ends, the connection breaks or do
 // returns an error. If the node no longer has some of the events, missed is true and the event is
 // empty.

@@ -102,36 +102,6 @@ type RemoveRequest struct {
 	By     string `json:"by,omitempty"`
 }
 
-// Config returns the configuration of the clusters. Without a leader it may be outdated.
-func (c *Client) Config(ctx context.Context) (config Config, err error) {
-	return config, c.call(ctx, GetConfig.at(), nil, &config)
-}
-
-// Configure changes the configuration of the clusters. It changes all or none of them.
-func (c *Client) Configure(ctx context.Context, r ConfigRequest) (reply ConfigReply, err error) {
-	return reply, c.call(ctx, SetConfig.at(), r, &reply)
-}
-
-// Reload makes the node that answers read its file again. An invalid file changes nothing.
-func (c *Client) Reload(ctx context.Context) (reply ReloadReply, err error) {
-	return reply, c.call(ctx, ReloadConfig.at(), nil, &reply)
-}
-
-// Nodes lists all voters and agents.
-func (c *Client) Nodes(ctx context.Context) (list NodeList, err error) {
-	return list, c.call(ctx, ListNodes.at(), nil, &list)
-}
-
-// DrainNode starts to drain a node. It does not wait; [Client.Nodes] shows the phase.
-func (c *Client) DrainNode(ctx context.Context, node string, r DrainRequest) error {
-	return c.call(ctx, DrainNode.at(node), r, nil)
-}
-
-// RemoveNode removes a node from the fleet.
-func (c *Client) RemoveNode(ctx context.Context, node string, r RemoveRequest) error {
-	return c.call(ctx, RemoveNode.at(node), r, nil)
-}
-
 // MaxBackupMiB is the size of the largest backup that a client fetches, and that it restores.
 const MaxBackupMiB = 256
 

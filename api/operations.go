@@ -46,17 +46,6 @@ func (c *Client) BeginOperation(ctx context.Context, cluster string, r Operation
 	return op, c.call(ctx, BeginOperation(r.Kind).at(cluster), r, &op)
 }
 
-// Operations returns the last operations of a cluster, the newest last.
-func (c *Client) Operations(ctx context.Context, cluster string) (list model.Operations, err error) {
-	return list, c.call(ctx, ListOperations.at(cluster), nil, &list)
-}
-
-// ControlOperation pauses, resumes or cancels an operation.
-func (c *Client) ControlOperation(ctx context.Context, cluster, id string, r ControlRequest) (op model.Operation,
-	err error) {
-	return op, c.call(ctx, ControlOperation.at(cluster, id), r, &op)
-}
-
 // SiteQuestion asks a fleet for the report of its site.
 type SiteQuestion struct {
 	// HasNews is true if the report of the asking site has changed, so that this one should ask too.

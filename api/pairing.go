@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -60,15 +58,4 @@ func (q PairRequest) Configuration(cluster string, own Pairing, role policy.Upst
 	}
 	return ConfigRequest{Version: own.Version, Clusters: map[string]policy.Cluster{cluster: spec},
 		SiteLinks: map[string]policy.SiteLink{cluster: q.Link}, DryRun: q.DryRun, By: q.By}
-}
-
-// Pairing describes a cluster for the other site.
-func (c *Client) Pairing(ctx context.Context, cluster string) (p Pairing, err error) {
-	return p, c.call(ctx, GetPairing.at(cluster), nil, &p)
-}
-
-// Pair makes another site the standby of an active cluster, and returns the token for that site. It
-// ends the invitation. A dry run returns no token.
-func (c *Client) Pair(ctx context.Context, cluster string, r PairRequest) (reply TokenReply, err error) {
-	return reply, c.call(ctx, Pair.at(cluster), r, &reply)
 }

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
@@ -19,14 +17,4 @@ type PropertiesRequest struct {
 	// For is how long the promotion rule applies.
 	For topology.Duration `json:"for,omitempty"`
 	By  string            `json:"by,omitempty"`
-}
-
-// SetProperties changes the tags or the promotion rule of a server.
-func (c *Client) SetProperties(ctx context.Context, cluster string, r PropertiesRequest) error {
-	return c.call(ctx, SetProperties.at(cluster), r, nil)
-}
-
-// Session returns who the caller is. An invalid token gives an empty role.
-func (c *Client) Session(ctx context.Context) (s Session, err error) {
-	return s, c.call(ctx, GetSession.at(), nil, &s)
 }

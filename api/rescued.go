@@ -15,11 +15,6 @@ type RescuedFile struct {
 	model.Rescued
 }
 
-// RescuedFiles returns the files of saved transactions, the newest first.
-func (c *Client) RescuedFiles(ctx context.Context) (list []RescuedFile, err error) {
-	return list, c.call(ctx, ListRescued.at(), nil, &list)
-}
-
 // Rescued returns the SQL in a file of saved transactions.
 func (c *Client) Rescued(ctx context.Context, id string) (sql []byte, err error) {
 	return sql, c.call(ctx, GetRescued.at(id), nil, &sql)
@@ -31,9 +26,4 @@ type RescuedCheck struct {
 	Primary topology.Addr `json:"primary"`
 	// Transactions are in the order of the file.
 	Transactions []model.SavedTransaction `json:"transactions"`
-}
-
-// CheckRescued compares a file of saved transactions with the primary. It changes nothing.
-func (c *Client) CheckRescued(ctx context.Context, id string) (reply RescuedCheck, err error) {
-	return reply, c.call(ctx, CheckRescued.at(id), nil, &reply)
 }

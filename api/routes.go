@@ -1,146 +1,130 @@
 package api
 
 import (
-	"context"
 	"maps"
-	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// Endpoint is one method and path under /v1. The client, the server and the OpenAPI document all
-// use the table in this file.
-type Endpoint struct {
-	// Pattern is the method and the path, in the syntax of net/http.ServeMux.
-	Pattern string
-	// Role is the least role that a caller needs. Without one, no login is needed.
-	Role string
-	// AllowsDrainRole is true if a token with the role drain may call the route too.
-	AllowsDrainRole bool
-	Summary         string
-	// Request and Reply are zero values of the JSON bodies; nil: none. A string is the media type of a
-	// body that is not JSON.
-	Request, Reply any
-	// Query has the names of the query parameters, separated by spaces.
-	Query string
-}
-
 // The endpoints, except those that begin an operation.
 var (
-	GetHealth = define(Endpoint{Pattern: "GET /v1/health",
-		Summary: "Check that the sidecar answers", Reply: map[string]any{}})
-	GetSession = define(Endpoint{Pattern: "GET /v1/session",
-		Summary: "Show the session of the browser", Reply: Session{}})
-	LogIn = define(Endpoint{Pattern: "POST /v1/session",
-		Summary: "Log in with a token", Request: SessionRequest{}, Reply: Session{}})
-	LogOut = define(Endpoint{Pattern: "DELETE /v1/session",
+	GetHealth = query[map[string]any](Endpoint{Pattern: "GET /v1/health",
+		Summary: "Check that the sidecar answers"})
+	GetSession = query[Session](Endpoint{Pattern: "GET /v1/session",
+		Summary: "Show the session of the browser"})
+	LogIn = call[SessionRequest, Session](Endpoint{Pattern: "POST /v1/session",
+		Summary: "Log in with a token"})
+	LogOut = action(Endpoint{Pattern: "DELETE /v1/session",
 		Summary: "Log out"})
-	GetStatus = define(Endpoint{Pattern: "GET /v1/status", Role: "read",
-		Summary: "Show all sidecars and clusters", Reply: Status{}})
-	GetFleet = define(Endpoint{Pattern: "GET /v1/fleet", Role: "read",
-		Summary: "Show one row for each cluster", Reply: Fleet{}})
-	RunDoctor = define(Endpoint{Pattern: "GET /v1/doctor", Role: "read",
-		Summary: "Check the configuration of servers and proxies", Reply: diagnostics.Report{}, Query: "cluster"})
-	ListEvents = define(Endpoint{Pattern: "GET /v1/events", Role: "read",
-		Summary: "List events", Reply: EventsReply{}, Query: "after limit cluster kind priority audit"})
-	ListRescued = define(Endpoint{Pattern: "GET /v1/rescued", Role: "read",
-		Summary: "List the files with saved transactions", Reply: []RescuedFile{}})
+	GetStatus = query[Status](Endpoint{Pattern: "GET /v1/status", Role: "read",
+		Summary: "Show all sidecars and clusters"})
+	GetFleet = query[Fleet](Endpoint{Pattern: "GET /v1/fleet", Role: "read",
+		Summary: "Show one row for each cluster"})
+	RunDoctor = query[diagnostics.Report](Endpoint{Pattern: "GET /v1/doctor", Role: "read",
+		Summary: "Check the configuration of servers and proxies", Query: "cluster"})
+	ListEvents = query[EventsReply](Endpoint{Pattern: "GET /v1/events", Role: "read",
+		Summary: "List events", Query: "after limit cluster kind priority audit"})
+	ListRescued = query[[]RescuedFile](Endpoint{Pattern: "GET /v1/rescued", Role: "read",
+		Summary: "List the files with saved transactions"})
 	GetRescued = define(Endpoint{Pattern: "GET /v1/rescued/{id}", Role: "operate",
 		Summary: "Download saved transactions", Reply: "application/sql"})
-	CheckRescued = define(Endpoint{Pattern: "GET /v1/rescued/{id}/check", Role: "operate",
-		Summary: "Compare saved transactions with the primary", Reply: RescuedCheck{}})
-	ListRecoveries = define(Endpoint{Pattern: "GET /v1/recoveries", Role: "read",
-		Summary: "List recoveries", Reply: []RecoveryRecord{}, Query: "cluster limit"})
-	GetRecovery = define(Endpoint{Pattern: "GET /v1/recoveries/{id}", Role: "read",
-		Summary: "Show a recovery", Reply: RecoveryRecord{}})
+	CheckRescued = query[RescuedCheck](Endpoint{Pattern: "GET /v1/rescued/{id}/check", Role: "operate",
+		Summary: "Compare saved transactions with the primary"})
+	ListRecoveries = query[[]RecoveryRecord](Endpoint{Pattern: "GET /v1/recoveries", Role: "read",
+		Summary: "List recoveries", Query: "cluster limit"})
+	GetRecovery = query[RecoveryRecord](Endpoint{Pattern: "GET /v1/recoveries/{id}", Role: "read",
+		Summary: "Show a recovery"})
 	GetReport = define(Endpoint{Pattern: "GET /v1/recoveries/{id}/report", Role: "read",
 		Summary: "Write the report of a recovery", Reply: "text/*", Query: "format"})
-	GetCluster = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}", Role: "read",
-		Summary: "Show a cluster", Reply: ClusterStatus{}})
-	GetSnapshot = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/snapshot", Role: "read",
-		Summary: "Show the input of the decisions", Reply: model.Input{}})
-	GetTopology = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/topology", Role: "read",
-		Summary: "Show the replication tree", Reply: TopologyReply{}})
-	CompareKV = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/kv", Role: "read",
-		Summary: "Compare the KV stores with the route", Reply: KVReply{}})
-	SubmitKV = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/kv", Role: "operate",
-		Summary: "Write the route to the KV stores", Reply: KVReply{}})
-	StartSwitchover = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/switchover", Role: "operate",
-		Summary: "Start a switchover", Request: RecoveryRequest{}, Reply: RecoveryReply{}})
-	StartFailover = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/failover", Role: "operate",
-		Summary: "Force a failover", Request: RecoveryRequest{}, Reply: RecoveryReply{}})
-	Acknowledge = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/acknowledge", Role: "operate",
-		Summary: "Acknowledge the last recovery", Request: AcknowledgeRequest{}})
-	SetDowntime = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/downtime", Role: "operate",
-		Summary: "Start or end a downtime", Request: DowntimeRequest{}})
-	PauseCluster = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/pause", Role: "operate",
-		Summary: "Pause a cluster", Request: PauseRequest{}, Reply: PauseReply{}})
-	ResumeCluster = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/resume", Role: "operate",
-		Summary: "Resume a cluster", Request: ResumeRequest{}})
-	ManageCluster = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/manage", Role: "operate",
-		Summary: "Manage an observed cluster", Request: ManageRequest{}, Reply: ManageReply{}})
-	RunHookTest = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/hook-test", Role: "admin",
-		Summary: "Run a hook as a test", Request: HookTestRequest{}, Reply: model.HookResult{}})
-	ReleaseCluster = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/release", Role: "operate",
-		Summary: "Stop managing a cluster", Request: ManageRequest{}, Reply: ManageReply{}})
-	CancelRecovery = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/cancel", Role: "operate",
-		Summary: "Cancel the running recovery", Request: CancelRequest{}, Reply: CancelReply{}})
-	SetWritable = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/set-writable", Role: "operate",
-		Summary: "Make the primary writable", Request: WritableRequest{}, Reply: WritableReply{}})
-	ConfirmData = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/confirm-data", Role: "operate",
-		Summary: "Confirm the data of a doubted server", Request: ConfirmDataRequest{}})
-	GetTrend = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/trend", Role: "read",
-		Summary: "Get the lag and the commit time of the last hour", Reply: Trend{}})
-	ListOperations = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/operations", Role: "read",
-		Summary: "List the long operations", Reply: model.Operations{}, AllowsDrainRole: true})
-	AskSite = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/site-report", Role: "site",
-		Summary: "Ask for the state of this site", Request: SiteQuestion{}, Reply: model.SiteReport{}})
-	GetPairing = define(Endpoint{Pattern: "GET /v1/clusters/{cluster}/pairing", Role: "pair",
-		Summary: "Describe a cluster for its future standby", Reply: Pairing{}})
-	Pair = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/pairing", Role: "pair",
-		Summary: "Pair an active cluster with a standby site", Request: PairRequest{}, Reply: TokenReply{}})
-	ControlOperation = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
-		Summary: "Pause, resume or cancel an operation", Request: ControlRequest{}, Reply: model.Operation{}})
-	SetProperties = define(Endpoint{Pattern: "POST /v1/clusters/{cluster}/properties", Role: "operate",
-		Summary: "Set tags or a promotion rule", Request: PropertiesRequest{}})
-	ForgetServer = define(Endpoint{Pattern: "DELETE /v1/clusters/{cluster}/servers/{server}", Role: "admin",
+	GetCluster = query[ClusterStatus](Endpoint{Pattern: "GET /v1/clusters/{cluster}", Role: "read",
+		Summary: "Show a cluster"})
+	GetSnapshot = query[model.Input](Endpoint{Pattern: "GET /v1/clusters/{cluster}/snapshot", Role: "read",
+		Summary: "Show the input of the decisions"})
+	GetTopology = query[TopologyReply](Endpoint{Pattern: "GET /v1/clusters/{cluster}/topology", Role: "read",
+		Summary: "Show the replication tree"})
+	CompareKV = query[KVReply](Endpoint{Pattern: "GET /v1/clusters/{cluster}/kv", Role: "read",
+		Summary: "Compare the KV stores with the route"})
+	SubmitKV = query[KVReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/kv", Role: "operate",
+		Summary: "Write the route to the KV stores"})
+	StartSwitchover = call[RecoveryRequest, RecoveryReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/switchover",
+		Role:    "operate",
+		Summary: "Start a switchover"})
+	StartFailover = call[RecoveryRequest, RecoveryReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/failover", Role: "operate",
+		Summary: "Force a failover"})
+	Acknowledge = command[AcknowledgeRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/acknowledge", Role: "operate",
+		Summary: "Acknowledge the last recovery"})
+	SetDowntime = command[DowntimeRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/downtime", Role: "operate",
+		Summary: "Start or end a downtime"})
+	PauseCluster = call[PauseRequest, PauseReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/pause", Role: "operate",
+		Summary: "Pause a cluster"})
+	ResumeCluster = command[ResumeRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/resume", Role: "operate",
+		Summary: "Resume a cluster"})
+	ManageCluster = call[ManageRequest, ManageReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/manage", Role: "operate",
+		Summary: "Manage an observed cluster"})
+	RunHookTest = call[HookTestRequest, model.HookResult](Endpoint{Pattern: "POST /v1/clusters/{cluster}/hook-test", Role: "admin",
+		Summary: "Run a hook as a test"})
+	ReleaseCluster = call[ManageRequest, ManageReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/release", Role: "operate",
+		Summary: "Stop managing a cluster"})
+	CancelRecovery = call[CancelRequest, CancelReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/cancel", Role: "operate",
+		Summary: "Cancel the running recovery"})
+	SetWritable = call[WritableRequest, WritableReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/set-writable", Role: "operate",
+		Summary: "Make the primary writable"})
+	ConfirmData = command[ConfirmDataRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/confirm-data", Role: "operate",
+		Summary: "Confirm the data of a doubted server"})
+	GetTrend = query[Trend](Endpoint{Pattern: "GET /v1/clusters/{cluster}/trend", Role: "read",
+		Summary: "Get the lag and the commit time of the last hour"})
+	ListOperations = query[model.Operations](Endpoint{Pattern: "GET /v1/clusters/{cluster}/operations", Role: "read",
+		Summary: "List the long operations", AllowsDrainRole: true})
+	AskSite = call[SiteQuestion, model.SiteReport](Endpoint{Pattern: "POST /v1/clusters/{cluster}/site-report", Role: "site",
+		Summary: "Ask for the state of this site"})
+	GetPairing = query[Pairing](Endpoint{Pattern: "GET /v1/clusters/{cluster}/pairing", Role: "pair",
+		Summary: "Describe a cluster for its future standby"})
+	Pair = call[PairRequest, TokenReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/pairing", Role: "pair",
+		Summary: "Pair an active cluster with a standby site"})
+	ControlOperation = call[ControlRequest,
+		model.Operation](Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
+		Summary: "Pause, resume or cancel an operation"})
+	SetProperties = command[PropertiesRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/properties", Role: "operate",
+		Summary: "Set tags or a promotion rule"})
+	ForgetServer = action(Endpoint{Pattern: "DELETE /v1/clusters/{cluster}/servers/{server}", Role: "admin",
 		Summary: "Forget a server"})
-	ApplyFix = define(Endpoint{Pattern: "POST /v1/doctor/fix", Role: "operate",
-		Summary: "Apply fixes of the doctor", Request: FixRequest{}, Reply: FixReply{}})
-	TransferLeadership = define(Endpoint{Pattern: "POST /v1/leader/transfer", Role: "operate",
-		Summary: "Transfer the leadership", Request: LeaderRequest{}, Reply: LeaderReply{}})
-	UpgradeFleet = define(Endpoint{Pattern: "POST /v1/fleet/upgrade", Role: "admin",
-		Summary: "Raise the format version", Request: UpgradeRequest{}, Reply: UpgradeReply{}})
-	PauseFleet = define(Endpoint{Pattern: "POST /v1/pause", Role: "operate",
-		Summary: "Pause all clusters", Request: PauseRequest{}, Reply: PauseReply{}})
-	ResumeFleet = define(Endpoint{Pattern: "POST /v1/resume", Role: "operate",
-		Summary: "Resume all clusters", Request: ResumeRequest{}})
-	SendTestEvent = define(Endpoint{Pattern: "POST /v1/webhooks/{name}/test", Role: "operate",
+	ApplyFix = call[FixRequest, FixReply](Endpoint{Pattern: "POST /v1/doctor/fix", Role: "operate",
+		Summary: "Apply fixes of the doctor"})
+	TransferLeadership = call[LeaderRequest, LeaderReply](Endpoint{Pattern: "POST /v1/leader/transfer", Role: "operate",
+		Summary: "Transfer the leadership"})
+	UpgradeFleet = call[UpgradeRequest, UpgradeReply](Endpoint{Pattern: "POST /v1/fleet/upgrade", Role: "admin",
+		Summary: "Raise the format version"})
+	PauseFleet = call[PauseRequest, PauseReply](Endpoint{Pattern: "POST /v1/pause", Role: "operate",
+		Summary: "Pause all clusters"})
+	ResumeFleet = command[ResumeRequest](Endpoint{Pattern: "POST /v1/resume", Role: "operate",
+		Summary: "Resume all clusters"})
+	SendTestEvent = action(Endpoint{Pattern: "POST /v1/webhooks/{name}/test", Role: "operate",
 		Summary: "Send a test event to a webhook"})
-	GetConfig = define(Endpoint{Pattern: "GET /v1/config", Role: "read",
-		Summary: "Show the configuration of the clusters", Reply: Config{}})
-	SetConfig = define(Endpoint{Pattern: "POST /v1/config", Role: "admin",
-		Summary: "Change the configuration of the clusters", Request: ConfigRequest{}, Reply: ConfigReply{}})
-	ReloadConfig = define(Endpoint{Pattern: "POST /v1/config/reload", Role: "admin",
-		Summary: "Read the file of this node again", Reply: ReloadReply{}})
-	GetBackup = define(Endpoint{Pattern: "GET /v1/fleet/backup", Role: "admin",
-		Summary: "Download the ledger", Reply: map[string]any{}})
-	ListNodes = define(Endpoint{Pattern: "GET /v1/nodes", Role: "read",
-		Summary: "List the voters and the agents", Reply: NodeList{}})
-	DrainNode = define(Endpoint{Pattern: "POST /v1/nodes/{node}/drain", Role: "operate",
-		Summary: "Take a proxy out of service", Request: DrainRequest{}})
-	RemoveNode = define(Endpoint{Pattern: "POST /v1/nodes/{node}/remove", Role: "admin",
-		Summary: "Remove a node from the fleet", Request: RemoveRequest{}})
-	ConfirmFenced = define(Endpoint{Pattern: "POST /v1/nodes/{node}/confirm-fenced", Role: "admin",
+	GetConfig = query[Config](Endpoint{Pattern: "GET /v1/config", Role: "read",
+		Summary: "Show the configuration of the clusters"})
+	SetConfig = call[ConfigRequest, ConfigReply](Endpoint{Pattern: "POST /v1/config", Role: "admin",
+		Summary: "Change the configuration of the clusters"})
+	ReloadConfig = query[ReloadReply](Endpoint{Pattern: "POST /v1/config/reload", Role: "admin", IsLocal: true,
+		Summary: "Read the file of this node again"})
+	GetBackup = query[map[string]any](Endpoint{Pattern: "GET /v1/fleet/backup", Role: "admin",
+		Summary: "Download the ledger"})
+	ListNodes = query[NodeList](Endpoint{Pattern: "GET /v1/nodes", Role: "read",
+		Summary: "List the voters and the agents"})
+	DrainNode = command[DrainRequest](Endpoint{Pattern: "POST /v1/nodes/{node}/drain", Role: "operate",
+		Summary: "Take a proxy out of service"})
+	// These two need the role admin: if the proxy of the node still sends writes, a failover can
+	// lead to two writers.
+	RemoveNode = command[RemoveRequest](Endpoint{Pattern: "POST /v1/nodes/{node}/remove", Role: "admin",
+		Summary: "Remove a node from the fleet"})
+	ConfirmFenced = action(Endpoint{Pattern: "POST /v1/nodes/{node}/confirm-fenced", Role: "admin",
 		Summary: "Confirm that a proxy is stopped"})
-	ListTokens = define(Endpoint{Pattern: "GET /v1/tokens", Role: "admin",
-		Summary: "List the API tokens", Reply: []TokenStatus{}})
-	CreateToken = define(Endpoint{Pattern: "POST /v1/tokens", Role: "admin",
-		Summary: "Create an API token", Request: TokenRequest{}, Reply: TokenReply{}})
-	RevokeToken = define(Endpoint{Pattern: "DELETE /v1/tokens/{name}", Role: "admin",
+	ListTokens = query[[]TokenStatus](Endpoint{Pattern: "GET /v1/tokens", Role: "admin",
+		Summary: "List the API tokens"})
+	CreateToken = call[TokenRequest, TokenReply](Endpoint{Pattern: "POST /v1/tokens", Role: "admin",
+		Summary: "Create an API token"})
+	RevokeToken = action(Endpoint{Pattern: "DELETE /v1/tokens/{name}", Role: "admin",
 		Summary: "Revoke an API token"})
 )
 
@@ -170,43 +154,4 @@ func BeginOperation(kind model.OperationKind) Endpoint {
 	return Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/" + string(kind), Role: role,
 		AllowsDrainRole: kind == model.DrainServer || kind == model.UndrainServer,
 		Summary:         operationSummaries[kind], Request: OperationRequest{}, Reply: model.Operation{}}
-}
-
-// defined does not change after the package is initialized.
-var defined []Endpoint
-
-func define(e Endpoint) Endpoint {
-	defined = append(defined, e)
-	return e
-}
-
-// Endpoints returns all endpoints.
-func Endpoints() []Endpoint {
-	all := slices.Clone(defined)
-	for _, kind := range OperationKinds() {
-		all = append(all, BeginOperation(kind))
-	}
-	return all
-}
-
-// target is an endpoint with its parameters.
-type target struct{ method, path string }
-
-// at fills in the parameters of the path, in their order.
-func (e Endpoint) at(values ...string) target {
-	method, path, _ := strings.Cut(e.Pattern, " ")
-	segments := strings.Split(path, "/")
-	for n, segment := range segments {
-		if strings.HasPrefix(segment, "{") {
-			segments[n], values = url.PathEscape(values[0]), values[1:]
-		}
-	}
-	return target{method, strings.Join(segments, "/")}
-}
-
-// withQuery adds encoded query parameters.
-func (t target) withQuery(query string) target { return target{t.method, t.path + "?" + query} }
-
-func (c *Client) call(ctx context.Context, t target, in, out any) error {
-	return c.Do(ctx, t.method, t.path, in, out)
 }

@@ -1,22 +1,20 @@
 package api
 
 import (
-	"context"
-
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // The endpoints about the servers that may receive passwords.
 var (
-	CheckServers = define(Endpoint{Pattern: "POST /v1/servers/check", Role: "admin",
-		Summary: "Read the keys of new servers, and test the login", Request: CheckRequest{}, Reply: CheckReply{}})
-	ListTrusted = define(Endpoint{Pattern: "GET /v1/trusted", Role: "read",
-		Summary: "List the trusted servers", Reply: []policy.TrustedServer{}})
-	TrustServers = define(Endpoint{Pattern: "POST /v1/trusted", Role: "admin",
-		Summary: "Trust servers; needs the certificate of a node", Request: TrustRequest{}})
-	DistrustServer = define(Endpoint{Pattern: "POST /v1/trusted/remove", Role: "admin",
-		Summary: "Remove a trusted server, or one of its keys", Request: DistrustRequest{}})
+	CheckServers = call[CheckRequest, CheckReply](Endpoint{Pattern: "POST /v1/servers/check", Role: "admin",
+		Summary: "Read the keys of new servers, and test the login"})
+	ListTrusted = query[[]policy.TrustedServer](Endpoint{Pattern: "GET /v1/trusted", Role: "read",
+		Summary: "List the trusted servers"})
+	TrustServers = command[TrustRequest](Endpoint{Pattern: "POST /v1/trusted", Role: "admin",
+		Summary: "Trust servers; needs the certificate of a node"})
+	DistrustServer = command[DistrustRequest](Endpoint{Pattern: "POST /v1/trusted/remove", Role: "admin",
+		Summary: "Remove a trusted server, or one of its keys"})
 )
 
 // CheckRequest asks the leader to examine servers before they are added.
@@ -75,24 +73,4 @@ type DistrustRequest struct {
 	// Fingerprint selects one key. The last key removes the server too.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	By          string `json:"by,omitempty"`
-}
-
-// CheckServers reads the keys of servers, or tests the login.
-func (c *Client) CheckServers(ctx context.Context, r CheckRequest) (reply CheckReply, err error) {
-	return reply, c.call(ctx, CheckServers.at(), r, &reply)
-}
-
-// Trusted lists the trusted servers.
-func (c *Client) Trusted(ctx context.Context) (list []policy.TrustedServer, err error) {
-	return list, c.call(ctx, ListTrusted.at(), nil, &list)
-}
-
-// Trust lets servers receive passwords. The client must have a node's certificate, and no token.
-func (c *Client) Trust(ctx context.Context, r TrustRequest) error {
-	return c.call(ctx, TrustServers.at(), r, nil)
-}
-
-// Distrust removes a trusted server, or one of its keys.
-func (c *Client) Distrust(ctx context.Context, r DistrustRequest) error {
-	return c.call(ctx, DistrustServer.at(), r, nil)
 }

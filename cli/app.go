@@ -344,3 +344,9 @@ func (a *app) give(v any, view func(*page)) error {
 	}
 	return a.show(view)
 }
+
+// done prints what was done, with --json as {"done": …}.
+func (a *app) done(format string, args ...any) error {
+	sentence := fmt.Sprintf(format, args...)
+	return a.give(map[string]string{"done": sentence}, func(p *page) { p.say(0, plain, "%s", sentence) })
+}

@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
@@ -38,7 +41,7 @@ func joinsManagedFleet(fleet api.Config, spec policy.Cluster) bool {
 // addAndManage adds a cluster in observe mode, and manages it if no proxy uses its hostgroups.
 func (a *app) addAndManage(ctx context.Context, f *fleet, r api.ConfigRequest, name string, warnings []string) error {
 	r.By, f.timeout = a.user(), max(f.timeout, slowRequest, releaseTimeout)
-	reply, err := f.ask("change the configuration").Configure(ctx, r)
+	reply, err := api.SetConfig.Send(ctx, f.ask("change the configuration"), r)
 	if err != nil {
 		return err
 	}
@@ -78,7 +81,7 @@ func manageUnused(ctx context.Context, f *fleet, name, by string) (plan api.Mana
 		if !async.Sleep(ctx, newClusterPoll) {
 			return plan, ctx.Err()
 		}
-		plan, err = f.ask("check "+name).Manage(ctx, name, api.ManageRequest{By: by, DryRun: true})
+		plan, err = api.ManageCluster.Send(ctx, f.ask("check "+name), api.ManageRequest{By: by, DryRun: true}, name)
 		isLast := left <= newClusterPoll
 		switch {
 		case err != nil && isLast, len(plan.Refusals) > 0 && isLast:
@@ -86,7 +89,7 @@ func manageUnused(ctx context.Context, f *fleet, name, by string) (plan api.Mana
 		case err != nil || len(plan.Refusals) > 0:
 			continue
 		}
-		status, err := f.ask("read the status of "+name).Cluster(ctx, name)
+		status, err := api.GetCluster.Send(ctx, f.ask("read the status of "+name), name)
 		if err != nil {
 			return plan, err
 		}
@@ -94,7 +97,7 @@ func manageUnused(ctx context.Context, f *fleet, name, by string) (plan api.Mana
 			plan.Refusals = append(plan.Refusals, *no)
 			return plan, nil
 		}
-		return f.askOnce("manage "+name, "check `remora status`").Manage(ctx, name, api.ManageRequest{By: by})
+		return api.ManageCluster.Send(ctx, f.askOnce("manage "+name, "check `remora status`"), api.ManageRequest{By: by}, name)
 	}
 }
 
@@ -107,4 +110,132 @@ func refuseUsedHostgroups(proxies []topology.Proxy) *model.Refusal {
 	nodes := xslices.Map(used, func(p topology.Proxy) string { return p.Node })
 	return &model.Refusal{Rule: model.RuleObserved, Remedy: "stop that tool, if there is one",
 		Message: fmt.Sprintf("its hostgroups have servers on %s, so another tool may manage it", phrase.Clip(phrase.List(nodes), 200))}
+}
+
+func (a *app) addClusterCommand() *cobra.Command {
+	var r api.ConfigRequest
+	var seeds []string
+	var like, durability string
+	var observe, force bool
+	var trust trustOptions
+	var spec policy.Cluster
+	c := &cobra.Command{
+		Use:   "add CLUSTER --seed HOST:PORT [--writer-hostgroup ID --reader-hostgroup ID]",
+		Short: "Add a cluster to the fleet",
+		Long: `Adds a cluster to the fleet. Before you run this command, create Remora's accounts on the
+primary. The cluster inherits the fleet's mode and policy, or another cluster's policy if you
+specify --like. To use a custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.
+
+In the mode manage, Remora manages the cluster as soon as it passes the checks of
+` + "`remora cluster manage`" + `. Until then it only observes the cluster, and the status says why.
+
+If Remora manages all other clusters, the command also manages the new one in the mode observe,
+provided that its hostgroups are empty in all proxies. If another tool manages it, use --observe.`,
+		Example:               "  remora cluster add shop --seed db4:3306 --writer-hostgroup 30 --reader-hostgroup 40 --like main",
+		DisableFlagsInUseLine: true, Args: takes("CLUSTER"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			for _, text := range seeds {
+				seed, err := topology.ParseAddr(text)
+				if err != nil {
+					return fmt.Errorf("--seed: %w", err)
+				}
+				spec.Seeds = append(spec.Seeds, seed)
+			}
+			current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
+			_, exists := current.Clusters[args[0]]
+			spec.Mode, spec.Policy = current.Inherited().Mode, current.Inherited().Policy
+			switch model, hasModel := current.Clusters[like]; {
+			case err != nil:
+				return err
+			case exists:
+				return exitWith(exitRefused, fmt.Errorf("cluster %s already exists; change it with `remora config apply`", args[0]))
+			case like != "" && !hasModel:
+				return fmt.Errorf("--like: cluster %q does not exist", like)
+			case hasModel:
+				spec.Policy, spec.Account = model.Policy, cmp.Or(spec.Account, model.Account)
+				spec.Hostgroups.RemoveConflicts = model.Hostgroups.RemoveConflicts && spec.UsesProxy()
+			}
+			if observe {
+				spec.Mode = policy.Observe
+			}
+			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
+			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
+			return a.addCluster(ctx, f, r, args[0], addOptions{&trust, force, !observe && joinsManagedFleet(current, spec)})
+		}),
+	}
+	fl := c.Flags()
+	fl.StringSliceVar(&seeds, "seed", nil, "discover the cluster from the server at `HOST:PORT`; can be repeated")
+	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the ProxySQL writer hostgroup")
+	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
+	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
+	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
+	fl.StringVar(&durability, "durability", "", "`MODE` semi_sync or async, instead of the inherited one")
+	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
+	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration and the login to the seeds, without adding the cluster")
+	fl.BoolVar(&force, "force", false, "add the cluster even if Remora cannot log in to a seed")
+	trust.addTo(c)
+	_ = c.MarkFlagRequired("seed") // the flag exists
+	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")
+	return c
+}
+
+func viewNewCluster(p *page, name string, spec policy.Cluster) {
+	next := fmt.Sprintf("Remora only observes it until you run `remora cluster manage %s`", name)
+	if spec.Mode == policy.Manage {
+		next = fmt.Sprintf("Remora manages it when it passes the checks; see `remora status %s`", name)
+	}
+	p.say(0, plain, "Cluster %s has the durability %s. %s.", name, spec.Policy.Durability, next)
+}
+
+// addCluster trusts the seeds of a new cluster, tests the login there, and adds the cluster.
+func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, name string, o addOptions) error {
+	spec := r.Clusters[name]
+	n, err := a.meetServers(ctx, f, api.CheckRequest{Servers: spec.Seeds, Account: spec.Account}, o.trust)
+	if err != nil {
+		return err
+	}
+	dry := r
+	dry.DryRun, dry.Trust, dry.By = true, n.accepted, a.user()
+	if _, err := api.SetConfig.Send(ctx, n.fleet.ask("change the configuration"), dry); err != nil {
+		return n.explain(err)
+	}
+	found, err := n.logIn(ctx)
+	if err != nil {
+		return err
+	}
+	failed := xslices.Filter(found, func(c api.ServerCheck) bool { return c.Error != "" })
+	if len(failed) > 0 && !o.isForced {
+		return exitWith(exitRefused, n.explain(fmt.Errorf("cluster %s was not added, because Remora cannot log in to %s\n%s\n"+
+			"Remora's accounts must exist on that cluster; see docs/operate/servers.md#add-a-cluster. To add it while a "+
+			"seed is down, use --force", name, describeServers(failed),
+			xslices.Join(failed, "\n", func(c api.ServerCheck) string { return fmt.Sprintf("- %s: %s", c.Server, c.Error) }))))
+	}
+	warnings := xslices.Map(failed, func(c api.ServerCheck) string {
+		return fmt.Sprintf("Remora cannot log in to %s: %s", c.Server, c.Error)
+	})
+	warnings = append(warnings, warnOfOtherServers(name, found)...)
+	if n.advice != "" {
+		warnings = append(warnings, n.advice)
+	}
+	send := func(f *fleet, r api.ConfigRequest) error {
+		if o.manages {
+			return a.addAndManage(ctx, f, r, name, warnings)
+		}
+		return a.configure(ctx, f, r, true, warnings)
+	}
+	if r.DryRun {
+		return send(n.fleet, dry)
+	}
+	if err := n.commit(ctx); err != nil {
+		return err
+	}
+	if len(n.accepted) > 0 { // the trusted servers are a part of the configuration
+		current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
+		if _, exists := current.Clusters[name]; err != nil {
+			return err
+		} else if !exists {
+			r.Version = current.Version
+		}
+	}
+	return send(f, r)
 }

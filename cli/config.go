@@ -16,7 +16,6 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 )
 
@@ -48,7 +47,7 @@ func (a *app) fleetConfigCommands() []*cobra.Command {
 		Long: "Prints the complete configuration of every cluster in the fleet. You can edit the output and pass\n" +
 			"it to `remora config apply`.", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
-			current, err := f.ask("export the configuration").Config(ctx)
+			current, err := api.GetConfig.Send(ctx, f.ask("export the configuration"))
 			if err != nil {
 				return err
 			}
@@ -122,7 +121,7 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 	if err != nil {
 		return nil, api.Config{}, err
 	}
-	current, err := f.ask("read the fleet's configuration").Config(ctx)
+	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
 	return loaded.For(current.Clusters, new(current.Inherited())), current, err
 }
 
@@ -145,7 +144,7 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 	if len(r.Remove) > 0 && !r.DryRun && !yes {
 		check := r
 		check.DryRun = true
-		if _, err := f.ask(what).Configure(ctx, check); err != nil {
+		if _, err := api.SetConfig.Send(ctx, f.ask(what), check); err != nil {
 			return err
 		}
 		if err := a.confirm(what, fmt.Sprintf("Remora will remove %s from the fleet. This stops automatic failover, "+
@@ -154,7 +153,7 @@ func (a *app) configure(ctx context.Context, f *fleet, r api.ConfigRequest, yes 
 			return err
 		}
 	}
-	reply, err := f.ask(what).Configure(ctx, r)
+	reply, err := api.SetConfig.Send(ctx, f.ask(what), r)
 	if err != nil {
 		return err
 	}
@@ -174,14 +173,6 @@ func appliedHeading(reply api.ConfigReply, isDryRun bool) string {
 		return fmt.Sprintf("Nothing was changed. These changes would be applied to version %d of the configuration:", reply.Version)
 	}
 	return fmt.Sprintf("Applied version %d of the configuration:", reply.Version)
-}
-
-func viewNewCluster(p *page, name string, spec policy.Cluster) {
-	next := fmt.Sprintf("Remora only observes it until you run `remora cluster manage %s`", name)
-	if spec.Mode == policy.Manage {
-		next = fmt.Sprintf("Remora manages it when it passes the checks; see `remora status %s`", name)
-	}
-	p.say(0, plain, "Cluster %s has the durability %s. %s.", name, spec.Policy.Durability, next)
 }
 
 func viewDifferences(p *page, reply api.ConfigReply, heading string) {
@@ -212,7 +203,7 @@ The command affects only the sidecar that it connects to, so run it on each vote
 agent (a sidecar that does not vote), send it SIGHUP instead.`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
 			f.nodes = f.nodes[:1] // another node has another file
-			reply, err := f.ask("reload the configuration").Reload(ctx)
+			reply, err := api.ReloadConfig.Send(ctx, f.ask("reload the configuration"))
 			if err != nil {
 				return err
 			}
@@ -235,93 +226,38 @@ agent (a sidecar that does not vote), send it SIGHUP instead.`, Args: takes(),
 	}
 }
 
-func (a *app) clusterCommand() *cobra.Command {
-	var r api.ConfigRequest
-	var yes bool
-	remove := &cobra.Command{
-		Use: "remove CLUSTER", Short: "Stop managing a cluster and remove it from the fleet",
-		Long: "Releases the cluster as `remora cluster release` does, then deletes the cluster and its history from the\n" +
-			"fleet. The proxies continue to send writes to the current primary.", Args: takes("CLUSTER"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			current, err := f.ask("read the fleet's configuration").Config(ctx)
-			if _, ok := current.Clusters[args[0]]; err != nil || !ok {
-				return cmp.Or(err, fmt.Errorf("cluster %q does not exist; see `remora status`", args[0]))
-			}
-			r.Remove, r.Version = args, current.Version
-			return a.configure(ctx, f, r, yes, nil)
-		}),
-	}
-	remove.Flags().BoolVar(&r.DryRun, "dry-run", false, "check whether the cluster can be removed, without changing "+
-		"anything")
-	remove.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	return group("cluster", "Add, manage, release or restart a cluster; make its primary writable", nil,
-		a.addClusterCommand(), remove, a.manageCommand(), a.releaseCommand(), a.setWritableCommand(),
-		a.rollingRestartCommand(), a.snapshotCommand(), a.analyzeCommand())
-}
+func (a *app) configCommand() *cobra.Command {
+	var isOffline bool
+	check := &cobra.Command{
+		Use: "check [FILE]", Short: "Check a configuration file and show a summary",
+		Long: `Checks the keys, values and secrets in a configuration file, and reports every error with its
+line number and key. It then checks that this version can read the node's data_dir, and that Remora
+can log in to each server. It changes nothing, and also works while the sidecar runs.
 
-func (a *app) addClusterCommand() *cobra.Command {
-	var r api.ConfigRequest
-	var seeds []string
-	var like, durability string
-	var observe, force bool
-	var trust trustOptions
-	var spec policy.Cluster
-	c := &cobra.Command{
-		Use:   "add CLUSTER --seed HOST:PORT [--writer-hostgroup ID --reader-hostgroup ID]",
-		Short: "Add a cluster to the fleet",
-		Long: `Adds a cluster to the fleet. Before you run this command, create Remora's accounts on the
-primary. The cluster inherits the fleet's mode and policy, or another cluster's policy if you
-specify --like. To use a custom policy, define the cluster in a file and run ` + "`remora config apply`" + `.
-
-In the mode manage, Remora manages the cluster as soon as it passes the checks of
-` + "`remora cluster manage`" + `. Until then it only observes the cluster, and the status says why.
-
-If Remora manages all other clusters, the command also manages the new one in the mode observe,
-provided that its hostgroups are empty in all proxies. If another tool manages it, use --observe.`,
-		Example:               "  remora cluster add shop --seed db4:3306 --writer-hostgroup 30 --reader-hostgroup 40 --like main",
-		DisableFlagsInUseLine: true, Args: takes("CLUSTER"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			for _, text := range seeds {
-				seed, err := topology.ParseAddr(text)
-				if err != nil {
-					return fmt.Errorf("--seed: %w", err)
-				}
-				spec.Seeds = append(spec.Seeds, seed)
-			}
-			current, err := f.ask("read the fleet's configuration").Config(ctx)
-			_, exists := current.Clusters[args[0]]
-			spec.Mode, spec.Policy = current.Inherited().Mode, current.Inherited().Policy
-			switch model, hasModel := current.Clusters[like]; {
-			case err != nil:
+The exit code is 2 if this version cannot start with the data, if a server rejects the login, or if
+the login would fail once a restart clears the caching_sha2_password cache. An unreachable server
+does not change the exit code.`, Args: takes("[FILE]"),
+		RunE: func(c *cobra.Command, args []string) error {
+			cfg, err := a.sidecarConfig(args)
+			if err != nil {
 				return err
-			case exists:
-				return exitWith(exitRefused, fmt.Errorf("cluster %s already exists; change it with `remora config apply`", args[0]))
-			case like != "" && !hasModel:
-				return fmt.Errorf("--like: cluster %q does not exist", like)
-			case hasModel:
-				spec.Policy, spec.Account = model.Policy, cmp.Or(spec.Account, model.Account)
-				spec.Hostgroups.RemoveConflicts = model.Hostgroups.RemoveConflicts && spec.UsesProxy()
 			}
-			if observe {
-				spec.Mode = policy.Observe
-			}
-			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
-			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
-			return a.addCluster(ctx, f, r, args[0], addOptions{&trust, force, !observe && joinsManagedFleet(current, spec)})
-		}),
+			return a.checkConfig(c.Context(), cfg.File, &cfg, isOffline)
+		},
 	}
-	fl := c.Flags()
-	fl.StringSliceVar(&seeds, "seed", nil, "discover the cluster from the server at `HOST:PORT`; can be repeated")
-	fl.IntVar(&spec.Hostgroups.Writer, "writer-hostgroup", 0, "`ID` of the ProxySQL writer hostgroup")
-	fl.IntVar(&spec.Hostgroups.Reader, "reader-hostgroup", 0, "`ID` of the ProxySQL reader hostgroup")
-	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
-	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
-	fl.StringVar(&durability, "durability", "", "`MODE` semi_sync or async, instead of the inherited one")
-	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
-	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration and the login to the seeds, without adding the cluster")
-	fl.BoolVar(&force, "force", false, "add the cluster even if Remora cannot log in to a seed")
-	trust.addTo(c)
-	_ = c.MarkFlagRequired("seed") // the flag exists
-	c.MarkFlagsRequiredTogether("writer-hostgroup", "reader-hostgroup")
-	return c
+	check.Flags().BoolVar(&isOffline, "offline", false, "do not connect to the servers")
+	show := &cobra.Command{
+		Use: "show [FILE]", Short: "Print the configuration, including default values",
+		Long: `Prints the complete configuration, including defaults, as YAML (or as JSON with --json).
+It shows where secrets are stored, but not their values.`, Args: takes("[FILE]"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			cfg, err := a.sidecarConfig(args)
+			if err != nil {
+				return err
+			}
+			return a.showConfig(&cfg)
+		},
+	}
+	return group("config", "Check or import a configuration file, or change the fleet's shared configuration", nil,
+		append([]*cobra.Command{check, show, a.importCommand()}, a.fleetConfigCommands()...)...)
 }

@@ -78,8 +78,9 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 		}
 	}
 	f.timeout += time.Duration(len(fixes)) * model.ConfigureApplier.Info().Limit
-	reply, err := f.askOnce("fix settings", "some settings may have been changed; run the command again to check").
-		ApplyFix(ctx, api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
+	reply, err := api.ApplyFix.Send(ctx, f.askOnce("fix settings",
+		"some settings may have been changed; run the command again to check"), api.FixRequest{Cluster: cluster, Fixes: fixes,
+		By: a.user()})
 	if err != nil {
 		return err
 	}

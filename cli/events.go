@@ -48,7 +48,7 @@ their steps, and operator actions. With --audit, it lists only operator actions.
 	c.AddCommand(&cobra.Command{
 		Use: "test WEBHOOK", Short: "Send a test event to a webhook", Args: takes("WEBHOOK"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			if err := f.ask("test webhook "+args[0]).TestWebhook(ctx, args[0]); err != nil {
+			if err := api.SendTestEvent.Send(ctx, f.ask("test webhook "+args[0]), args[0]); err != nil {
 				return err
 			}
 			return a.done("Webhook %s accepted the test event", args[0])

@@ -61,6 +61,19 @@ type fakeNode struct {
 	recorded  chan struct{} // closed after the next change of events; nil: they do not change
 }
 
+func (n *fakeNode) Routes() []server.Route {
+	return []server.Route{
+		server.Command(api.Acknowledge, n.Acknowledge), server.Command(api.SetDowntime, n.Downtime),
+		server.Call(api.PauseFleet, n.Pause), server.Call(api.PauseCluster, n.Pause),
+		server.Command(api.ResumeFleet, n.Resume), server.Command(api.ResumeCluster, n.Resume),
+		server.Call(api.ManageCluster, n.Manage), server.Call(api.ReleaseCluster, n.Release),
+		server.Call(api.TransferLeadership, n.TransferLeadership), server.Call(api.UpgradeFleet, n.Upgrade),
+		server.Query(api.ListNodes, n.Nodes), server.Command(api.RemoveNode, n.RemoveNode),
+		server.Action(api.ConfirmFenced, n.ConfirmFenced), server.Action(api.SendTestEvent, n.TestWebhook),
+		server.Query(api.GetSnapshot, n.Snapshot), server.Call(api.ApplyFix, n.ApplyFix),
+	}
+}
+
 func (n *fakeNode) Name() string           { return n.name }
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
 func (n *fakeNode) Status() api.Status     { return n.status }
@@ -81,7 +94,7 @@ func (n *fakeNode) Probe(context.Context, peer.ProbeRequest) (peer.ProbeReply, e
 	return peer.ProbeReply{}, nil
 }
 
-func (n *fakeNode) Snapshot(cluster string) (model.Input, error) {
+func (n *fakeNode) Snapshot(_ context.Context, cluster string) (model.Input, error) {
 	if cluster != "main" {
 		return model.Input{}, api.ErrNotFound
 	}
@@ -96,7 +109,7 @@ func (n *fakeNode) Snapshot(cluster string) (model.Input, error) {
 }
 
 func (n *fakeNode) Topology(cluster string) (topology.Snapshot, bool, error) {
-	c, err := n.Snapshot(cluster)
+	c, err := n.Snapshot(context.Background(), cluster)
 	return c.Snapshot, !n.leads, err
 }
 
@@ -184,7 +197,7 @@ func (n *fakeNode) Forget(_ context.Context, _ string, a topology.Addr) error {
 	return n.refused
 }
 
-func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (api.LeaderReply, error) {
+func (n *fakeNode) TransferLeadership(_ context.Context, _ string, r api.LeaderRequest) (api.LeaderReply, error) {
 	n.transfers = append(n.transfers, r)
 	if r.To == "" {
 		r.To = "r3"
@@ -192,7 +205,9 @@ func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (a
 	return api.LeaderReply{From: "r1", To: r.To}, n.refused
 }
 
-func (n *fakeNode) Nodes() (api.NodeList, error) { return api.NodeList{Nodes: n.status.Nodes}, nil }
+func (n *fakeNode) Nodes(context.Context, string) (api.NodeList, error) {
+	return api.NodeList{Nodes: n.status.Nodes}, nil
+}
 
 func (n *fakeNode) RemoveNode(_ context.Context, name string, _ api.RemoveRequest) error {
 	n.nodes = append(n.nodes, "remove "+name)
@@ -217,7 +232,7 @@ func (n *fakeNode) Examine(context.Context, string) (diagnostics.Report, error) 
 	return r, n.refused
 }
 
-func (n *fakeNode) ApplyFix(_ context.Context, r api.FixRequest) (api.FixReply, error) {
+func (n *fakeNode) ApplyFix(_ context.Context, _ string, r api.FixRequest) (api.FixReply, error) {
 	n.repairs = append(n.repairs, r)
 	var reply api.FixReply
 	for _, fix := range r.Fixes {
@@ -387,7 +402,7 @@ func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageReques
 	}}, n.refused
 }
 
-func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
+func (n *fakeNode) Upgrade(_ context.Context, _ string, r api.UpgradeRequest) (api.UpgradeReply, error) {
 	n.pauses = append(n.pauses, fmt.Sprintf("upgrade: %v", r.DryRun))
 	return api.UpgradeReply{From: 1, To: 2}, n.refused
 }

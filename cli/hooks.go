@@ -68,7 +68,7 @@ func readHooks(ctx context.Context, f *fleet, args []string) (model.Input, []pol
 				phrase.List(policy.HookPoints))
 		}
 	}
-	cs, err := f.ask("hooks of "+args[0]).Snapshot(ctx, args[0])
+	cs, err := api.GetSnapshot.Send(ctx, f.ask("hooks of "+args[0]), args[0])
 	return cs, points, err
 }
 
@@ -113,7 +113,7 @@ The exit code is 2 if a hook has failed, and 3 if you have confirmed none.`,
 func (a *app) testHook(ctx context.Context, f *fleet, cluster string, r api.HookTestRequest,
 	yes bool) (model.HookResult, error) {
 	r.By, r.DryRun = a.user(), true
-	hook, err := f.ask("test a hook of "+cluster).TestHook(ctx, cluster, r)
+	hook, err := api.RunHookTest.Send(ctx, f.ask("test a hook of "+cluster), r, cluster)
 	if err != nil {
 		return hook, err
 	}
@@ -127,7 +127,7 @@ func (a *app) testHook(ctx context.Context, f *fleet, cluster string, r api.Hook
 		}
 	}
 	r.DryRun = false
-	return f.askOnce("test "+hook.String(), "see the log of the leader").TestHook(ctx, cluster, r)
+	return api.RunHookTest.Send(ctx, f.askOnce("test "+hook.String(), "see the log of the leader"), r, cluster)
 }
 
 func (a *app) reportHookTests(cluster string, results []model.HookResult, declined error) error {

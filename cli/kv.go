@@ -37,7 +37,7 @@ need this command only after repairing Consul or ZooKeeper. Remora never overwri
 func (a *app) kv(ctx context.Context, f *fleet, args []string, submit bool) error {
 	clusters := args
 	if len(clusters) == 0 {
-		s, err := f.ask("status").Status(ctx)
+		s, err := api.GetStatus.Send(ctx, f.ask("status"))
 		if err != nil {
 			return err
 		}

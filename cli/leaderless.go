@@ -81,7 +81,7 @@ func askStatus(ctx context.Context, f *fleet, nodes []string) (list []nodeAnswer
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, f.timeout)
 				defer cancel()
-				s, err := f.client(node).Status(ctx)
+				s, err := api.GetStatus.Send(ctx, f.client(node))
 				answers <- nodeAnswer{node, s, err}
 			}()
 			next, waiting, patience = next+1, waiting+1, time.After(askNext)

@@ -82,7 +82,7 @@ Warning: if a primary is dead, this command can trigger a failover immediately.`
 				return err
 			}
 			if cluster != "" {
-				s, err := f.ask("reading its status").Cluster(ctx, cluster)
+				s, err := api.GetCluster.Send(ctx, f.ask("reading its status"), cluster)
 				if err == nil && s.Paused != nil {
 					return a.done("Cluster %s is still paused. Its own pause has ended, but all clusters are %s. To end that "+
 						"pause, run: %s", cluster, s.Paused, s.Paused.Resume(cluster))

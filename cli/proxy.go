@@ -1,9 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -15,7 +19,10 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/host"
+	"github.com/remora-ha/remora/sidecar"
 	"github.com/remora-ha/remora/sidecar/offline"
+	"github.com/remora-ha/remora/sidecar/proxy"
 )
 
 // overrideOptions are the options of a command that changes this host's proxy.
@@ -238,4 +245,39 @@ func viewOverride(p *page, plan *overridePlan) {
 		p.say(2, warn, "! %s", w)
 	}
 	p.gap()
+}
+
+func (a *app) superviseCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "supervise --config FILE -- PROXYSQL [ARGUMENT...]", Short: "Run an agent and its ProxySQL in one container",
+		Long: `Runs ProxySQL, an agent and the watchdog together. If one of them exits, the command stops the
+others. Because ProxySQL stops when its agent does, the fleet can safely remove an agent that has
+stopped sending reports. ProxySQL must run in the foreground.
+
+On SIGTERM, the agent first drains the proxy and leaves the fleet. Then ProxySQL stops.`,
+		Example:               "  remora proxy supervise --config /etc/remora/agent.yaml -- proxysql -f -c /etc/proxysql.cnf",
+		DisableFlagsInUseLine: true, Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			cfg, err := a.sidecarConfig(nil)
+			if err = cmp.Or(host.Supported(), err); err != nil {
+				return err
+			}
+			if !cfg.IsAgent() || cfg.Lease.File == "" {
+				return fmt.Errorf("`remora proxy supervise` requires `role: agent` and lease.file in %s", cfg.File)
+			}
+			self, err := os.Executable()
+			if err != nil {
+				return err
+			}
+			if err := os.MkdirAll(filepath.Dir(cfg.Lease.File), 0o750); err != nil {
+				return fmt.Errorf("lease.file: %w", err)
+			}
+			agent := exec.Command(self, "run", "--config", cfg.File) //nolint:gosec,noctx // Supervise ends both
+			proxySQL := exec.Command(args[0], args[1:]...)           //nolint:gosec,noctx // the operator's own command
+			agent.Stdout, agent.Stderr, proxySQL.Stdout, proxySQL.Stderr = os.Stdout, os.Stderr, os.Stdout, os.Stderr
+			watchdog := proxy.WatchdogConfig{Hostgroups: map[string]int{}, Grace: watchdogInterval, Interval: watchdogInterval}
+			completeWatchdog(&watchdog, &cfg, func(string) bool { return false })
+			return sidecar.Supervise(c.Context(), agent, proxySQL, watchdog, cfg.Logger(a.err).With("part", "watchdog"))
+		},
+	}
 }

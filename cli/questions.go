@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"golang.org/x/term"
@@ -89,4 +91,23 @@ func interruptible(ctx context.Context, read func() (string, error)) (string, er
 	case <-ctx.Done():
 		return "", errors.New("interrupted")
 	}
+}
+
+// confirm asks a question on the terminal. It returns an error unless the user types one of the
+// answers.
+func (a *app) confirm(what, question string, answers ...string) error {
+	refusal := what + ": not confirmed, so nothing was changed"
+	if !a.interactive {
+		mode := "in non-interactive mode"
+		if a.flags.json {
+			mode = "with --json"
+		}
+		return exitWith(exitRefused, fmt.Errorf("%s\ncannot ask for confirmation %s; add --yes to continue", refusal, mode))
+	}
+	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
+	line, _ := bufio.NewReader(a.in).ReadString('\n')
+	if !slices.Contains(answers, strings.TrimSpace(line)) {
+		return exitWith(exitRefused, errors.New(refusal))
+	}
+	return nil
 }

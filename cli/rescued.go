@@ -18,7 +18,7 @@ func (a *app) rescuedCommand() *cobra.Command {
 	list := &cobra.Command{
 		Use: "list", Short: "List the SQL files that Remora saved, newest first", Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
-			files, err := f.ask("saved transactions").RescuedFiles(ctx)
+			files, err := api.ListRescued.Send(ctx, f.ask("saved transactions"))
 			if err != nil {
 				return err
 			}
@@ -57,7 +57,7 @@ output contains keys of rows, so an API token needs the operate or admin role.
 The exit code is 3 if a transaction conflicts, or cannot be compared.`,
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			if len(args) == 0 {
-				files, err := f.ask("saved transactions").RescuedFiles(ctx)
+				files, err := api.ListRescued.Send(ctx, f.ask("saved transactions"))
 				if err != nil || len(files) == 0 {
 					return cmp.Or(err, errors.New("there are no saved transactions"))
 				}
@@ -65,7 +65,7 @@ The exit code is 3 if a transaction conflicts, or cannot be compared.`,
 			}
 			f.timeout = max(f.timeout, 5*time.Minute)
 			done := a.working(ctx, "comparing the saved transactions with the primary", f.timeout)
-			r, err := f.ask("saved transactions").CheckRescued(ctx, args[0])
+			r, err := api.CheckRescued.Send(ctx, f.ask("saved transactions"), args[0])
 			if done(); err != nil {
 				return err
 			}

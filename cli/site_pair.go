@@ -159,7 +159,7 @@ func (a *app) unpair(ctx context.Context, own *pairedSite) error {
 	r := api.ConfigRequest{Clusters: map[string]policy.Cluster{own.cluster: spec}, Version: own.state.Version,
 		By: a.user()}
 	own.fleet.timeout = max(own.fleet.timeout, slowRequest)
-	if _, err := own.fleet.ask("end the pairing").Configure(ctx, r); err != nil {
+	if _, err := api.SetConfig.Send(ctx, own.fleet.ask("end the pairing"), r); err != nil {
 		return err
 	}
 	if err := own.revokeToken(ctx, api.SiteToken(own.cluster)); err != nil {
@@ -212,7 +212,7 @@ type pairedSite struct {
 }
 
 func (s *pairedSite) read(ctx context.Context) (err error) {
-	s.state, err = s.fleet.ask("read the state of "+s.name).Pairing(ctx, s.cluster)
+	s.state, err = api.GetPairing.Send(ctx, s.fleet.ask("read the state of "+s.name), s.cluster)
 	if errors.Is(err, api.ErrUnauthorized) && s.role == policy.RoleActive {
 		return errors.New("the invitation has expired, or was used or replaced; run `remora site invite` again")
 	}
@@ -340,13 +340,13 @@ func (a *app) link(ctx context.Context, active, standby *pairedSite, token strin
 		return api.PairRequest{Site: s.name, Servers: s.servers(), Proxies: s.card.Proxies, DryRun: token == "", By: a.user(),
 			Link: policy.SiteLink{API: s.card.API, CA: s.card.CA, Token: cmp.Or(secret, "dry run")}}
 	}
-	reply, err := active.fleet.askOnce("configure site "+active.name, "check `remora status` there").
-		Pair(ctx, active.cluster, describe(standby, token))
+	reply, err := api.Pair.Send(ctx, active.fleet.askOnce("configure site "+active.name, "check `remora status` there"),
+		describe(standby, token), active.cluster)
 	if err != nil {
 		return err
 	}
 	change := describe(active, reply.Token).Configuration(standby.cluster, standby.state, policy.RoleStandby)
-	_, err = standby.fleet.ask("configure site "+standby.name).Configure(ctx, change)
+	_, err = api.SetConfig.Send(ctx, standby.fleet.ask("configure site "+standby.name), change)
 	return err
 }
 
@@ -363,16 +363,16 @@ func (s *pairedSite) replaceToken(ctx context.Context, r api.TokenRequest) (stri
 	if err := s.revokeToken(ctx, r.Name); err != nil {
 		return "", err
 	}
-	reply, err := s.fleet.askOnce("create a token at "+s.name, "repeat the command").CreateToken(ctx, r)
+	reply, err := api.CreateToken.Send(ctx, s.fleet.askOnce("create a token at "+s.name, "repeat the command"), r)
 	return reply.Token, err
 }
 
 // revokeToken accepts a token that does not exist.
 func (s *pairedSite) revokeToken(ctx context.Context, name string) error {
 	client := s.fleet.ask("revoke token " + name + " at " + s.name)
-	tokens, err := client.Tokens(ctx)
+	tokens, err := api.ListTokens.Send(ctx, client)
 	if err != nil || !slices.ContainsFunc(tokens, func(t api.TokenStatus) bool { return t.Name == name }) {
 		return err
 	}
-	return client.RevokeToken(ctx, name)
+	return api.RevokeToken.Send(ctx, client, name)
 }

@@ -35,10 +35,10 @@ func (a *app) tokenCommand() *cobra.Command {
 
 // revokeToken also names the operations of the token that have not ended.
 func (a *app) revokeToken(ctx context.Context, f *fleet, name string) error {
-	if err := f.ask("revoke token "+name).RevokeToken(ctx, name); err != nil {
+	if err := api.RevokeToken.Send(ctx, f.ask("revoke token "+name), name); err != nil {
 		return err
 	}
-	status, err := f.ask("status").Status(ctx)
+	status, err := api.GetStatus.Send(ctx, f.ask("status"))
 	if err != nil { // the caller may have revoked its own token
 		return a.done("Revoked token %s. To see whether it has left operations, run `remora status`.", name)
 	}
@@ -63,7 +63,7 @@ func (a *app) revokeToken(ctx context.Context, f *fleet, name string) error {
 
 // createdBy returns the names of the tokens that a token has created, as far as they can be read.
 func createdBy(ctx context.Context, f *fleet, name string) (names []string) {
-	tokens, _ := f.ask("tokens").Tokens(ctx)
+	tokens, _ := api.ListTokens.Send(ctx, f.ask("tokens"))
 	for _, t := range tokens {
 		if model.IsSignedByToken(t.By, name) {
 			names = append(names, t.Name)
@@ -112,8 +112,8 @@ must have the admin role, because you will need it to create other tokens.`,
 
 func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) error {
 	what := "create token " + q.Name
-	r, err := f.askOnce(what, "the token may have been created, but its value cannot be retrieved. If `remora token "+
-		"list` shows the token, revoke it and create it again").CreateToken(ctx, q)
+	r, err := api.CreateToken.Send(ctx, f.askOnce(what, "the token may have been created, but its value cannot be retrieved. If `remora token "+
+		"list` shows the token, revoke it and create it again"), q)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (a *app) createToken(ctx context.Context, f *fleet, q api.TokenRequest) err
 }
 
 func (a *app) listTokens(ctx context.Context, f *fleet) error {
-	list, err := f.ask("tokens").Tokens(ctx)
+	list, err := api.ListTokens.Send(ctx, f.ask("tokens"))
 	if err != nil {
 		return err
 	}

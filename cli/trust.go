@@ -66,7 +66,7 @@ func (a *app) asNode(f *fleet) *fleet {
 func (a *app) meetServers(ctx context.Context, f *fleet, r api.CheckRequest, o *trustOptions) (*newServers, error) {
 	r.By = a.user()
 	n, hasAnswer := &newServers{fleet: a.asNode(f), request: r}, o.isBlind || len(o.fingerprints) > 0
-	reply, err := n.fleet.ask("check the servers").CheckServers(ctx, r)
+	reply, err := api.CheckServers.Send(ctx, n.fleet.ask("check the servers"), r)
 	var answer *api.Error
 	if errors.As(err, &answer) && answer.Status == http.StatusNotFound && !hasAnswer {
 		return n, nil // an older leader, or an unknown cluster, which the next request reports
@@ -188,7 +188,7 @@ func (n *newServers) logIn(ctx context.Context) ([]api.ServerCheck, error) {
 	}
 	r := n.request
 	r.LogIn, r.Trust = true, n.accepted
-	reply, err := n.fleet.ask("log in to the servers").CheckServers(ctx, r)
+	reply, err := api.CheckServers.Send(ctx, n.fleet.ask("log in to the servers"), r)
 	return reply.Servers, err
 }
 
@@ -197,7 +197,7 @@ func (n *newServers) commit(ctx context.Context) error {
 	if len(n.accepted) == 0 {
 		return nil
 	}
-	return n.fleet.ask("trust the servers").Trust(ctx, api.TrustRequest{Servers: n.accepted, By: n.request.By})
+	return api.TrustServers.Send(ctx, n.fleet.ask("trust the servers"), api.TrustRequest{Servers: n.accepted, By: n.request.By})
 }
 
 // trustMember ends `server add` if the accepted server is a member already, for example with a
@@ -221,59 +221,6 @@ func (a *app) trustMember(ctx context.Context, n *newServers, r *api.OperationRe
 	return true, a.done("Trusted %s. It was a member of %s already, so nothing else was changed.", r.Server, n.request.Cluster)
 }
 
-// addCluster trusts the seeds of a new cluster, tests the login there, and adds the cluster.
-func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, name string, o addOptions) error {
-	spec := r.Clusters[name]
-	n, err := a.meetServers(ctx, f, api.CheckRequest{Servers: spec.Seeds, Account: spec.Account}, o.trust)
-	if err != nil {
-		return err
-	}
-	dry := r
-	dry.DryRun, dry.Trust, dry.By = true, n.accepted, a.user()
-	if _, err := n.fleet.ask("change the configuration").Configure(ctx, dry); err != nil {
-		return n.explain(err)
-	}
-	found, err := n.logIn(ctx)
-	if err != nil {
-		return err
-	}
-	failed := xslices.Filter(found, func(c api.ServerCheck) bool { return c.Error != "" })
-	if len(failed) > 0 && !o.isForced {
-		return exitWith(exitRefused, n.explain(fmt.Errorf("cluster %s was not added, because Remora cannot log in to %s\n%s\n"+
-			"Remora's accounts must exist on that cluster; see docs/operate/servers.md#add-a-cluster. To add it while a "+
-			"seed is down, use --force", name, describeServers(failed),
-			xslices.Join(failed, "\n", func(c api.ServerCheck) string { return fmt.Sprintf("- %s: %s", c.Server, c.Error) }))))
-	}
-	warnings := xslices.Map(failed, func(c api.ServerCheck) string {
-		return fmt.Sprintf("Remora cannot log in to %s: %s", c.Server, c.Error)
-	})
-	warnings = append(warnings, warnOfOtherServers(name, found)...)
-	if n.advice != "" {
-		warnings = append(warnings, n.advice)
-	}
-	send := func(f *fleet, r api.ConfigRequest) error {
-		if o.manages {
-			return a.addAndManage(ctx, f, r, name, warnings)
-		}
-		return a.configure(ctx, f, r, true, warnings)
-	}
-	if r.DryRun {
-		return send(n.fleet, dry)
-	}
-	if err := n.commit(ctx); err != nil {
-		return err
-	}
-	if len(n.accepted) > 0 { // the trusted servers are a part of the configuration
-		current, err := f.ask("read the fleet's configuration").Config(ctx)
-		if _, exists := current.Clusters[name]; err != nil {
-			return err
-		} else if !exists {
-			r.Version = current.Version
-		}
-	}
-	return send(f, r)
-}
-
 // warnOfOtherServers names the servers of a new cluster that are no seeds, and so were not checked.
 func warnOfOtherServers(cluster string, seeds []api.ServerCheck) []string {
 	var others []topology.Addr
@@ -288,55 +235,6 @@ func warnOfOtherServers(cluster string, seeds []api.ServerCheck) []string {
 	return []string{fmt.Sprintf("the seeds also name %s, which this command has neither checked nor trusted. Name every "+
 		"server with --seed, or add a replica later with `remora server add %s HOST:PORT`",
 		topology.JoinAddrs(topology.SortAddrs(others)), cluster)}
-}
-
-func (a *app) trustedCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "trusted", Short: "List the servers and keys that commands have trusted", Args: takes(),
-		Long: "Lists what `remora server add` and `remora cluster add` have trusted. The configuration files can\n" +
-			"allow more, with discovery.allow and mysql.public_keys.",
-		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
-			servers, err := f.ask("list the trusted servers").Trusted(ctx)
-			if err != nil {
-				return err
-			}
-			return a.give(servers, func(p *page) { viewTrusted(p, servers) })
-		}),
-	}
-}
-
-func (a *app) distrustCommand() *cobra.Command {
-	var r api.DistrustRequest
-	remove := &cobra.Command{
-		Use: "distrust HOST:PORT", Short: "Remove a trusted server, or one of its keys", Args: takes("HOST:PORT"),
-		Long: "Undoes the trust of `remora server add` or `remora cluster add`. Remora may then be unable to log\n" +
-			"in to that server. `remora server forget` and `remora cluster remove` do this by themselves.",
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) (err error) {
-			r.By = a.user()
-			r.Server, err = topology.ParseAddr(args[0])
-			if err == nil {
-				err = f.askOnce("end the trust", "check `remora server trusted`").Distrust(ctx, r)
-			}
-			if err != nil {
-				return err
-			}
-			return a.done("Removed %s%s from the trusted servers.", phrase.When(r.Fingerprint != "", "that key of "), r.Server)
-		}),
-	}
-	remove.Flags().StringVar(&r.Fingerprint, "fingerprint", "", "remove only the key with the SHA-256 sum `HEX`")
-	return remove
-}
-
-func viewTrusted(p *page, servers []policy.TrustedServer) {
-	if len(servers) == 0 {
-		p.say(0, plain, "No command has trusted a server.")
-	}
-	for _, s := range servers {
-		p.row(0, cell{string(s.Server), bold}, phrase.When(len(s.Keys) == 0, "(only the address)"))
-		for _, k := range s.Keys {
-			p.row(2, k.Fingerprint)
-		}
-	}
 }
 
 func viewTrustOfBackup(p *page, servers []policy.TrustedServer, isKept bool) {

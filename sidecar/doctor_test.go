@@ -144,7 +144,7 @@ func TestExaminingAndFixing(t *testing.T) {
 	}
 	other := diagnostics.Fix{Cluster: "main", Server: fake.B, Settings: []model.Setting{{Method: model.SetGlobal,
 		Name: "sync_binlog", Value: "1"}}}
-	reply, err := f.ApplyFix(t.Context(), api.FixRequest{Fixes: append(r.Fixes(), other), By: "ana"})
+	reply, err := f.ApplyFix(t.Context(), "", api.FixRequest{Fixes: append(r.Fixes(), other), By: "ana"})
 	if err != nil || len(reply.Results) != 3 || reply.Results[0].Error != "" || reply.Results[1].Error != "" {
 		t.Fatalf("%v: %+v", err, reply)
 	}
@@ -190,7 +190,7 @@ func TestAFixExaminesTheSameClustersAgain(t *testing.T) {
 	if err != nil || len(r.Fixes()) != 2 {
 		t.Fatalf("%v: %+v", err, r)
 	}
-	reply, err := f.ApplyFix(t.Context(), api.FixRequest{Cluster: "main", Fixes: r.Fixes()})
+	reply, err := f.ApplyFix(t.Context(), "", api.FixRequest{Cluster: "main", Fixes: r.Fixes()})
 	if err != nil || len(reply.Results) != 2 {
 		t.Fatalf("%v: %+v", err, reply)
 	}
@@ -222,7 +222,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 				t.Fatal(err)
 			}
 			tc.before(f, p)
-			reply, err := f.ApplyFix(t.Context(), api.FixRequest{Fixes: r.Fixes()})
+			reply, err := f.ApplyFix(t.Context(), "", api.FixRequest{Fixes: r.Fixes()})
 			if err != nil || len(reply.Results) != 2 {
 				t.Fatalf("%v: %+v", err, reply)
 			}
@@ -234,7 +234,7 @@ func TestWhenAFixIsNotApplied(t *testing.T) {
 		})
 	}
 	f := newFollower()
-	if _, err := f.ApplyFix(t.Context(), api.FixRequest{}); !errors.Is(err, api.ErrNotLeader) {
+	if _, err := f.ApplyFix(t.Context(), "", api.FixRequest{}); !errors.Is(err, api.ErrNotLeader) {
 		t.Errorf("a follower: %v", err)
 	}
 	g, p := leaderWithProblems(t)

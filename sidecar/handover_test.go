@@ -257,7 +257,7 @@ func TestNoRecoveryStartsDuringALeadershipTransfer(t *testing.T) {
 		l.raft.EndTerm = func() { <-release }
 		go func() {
 			defer close(asked)
-			_, _ = l.TransferLeadership(t.Context(), api.LeaderRequest{To: "n2", By: "ana"})
+			_, _ = l.TransferLeadership(t.Context(), "", api.LeaderRequest{To: "n2", By: "ana"})
 		}()
 		synctest.Wait()
 		l.seen.Store(&map[string]topology.Reach{"n1": topology.Refused, "n2": topology.Refused, "n3": topology.Refused})
@@ -286,7 +286,7 @@ func TestAnOperatorHandsTheLeadershipOver(t *testing.T) {
 		l.raft.EndTerm = func() {} // n1 stays the leader, so that the test can try again
 		var refused *api.RefusedError
 		ask := func(to string) (api.LeaderReply, error) {
-			return l.TransferLeadership(context.Background(), api.LeaderRequest{To: to, By: "ana"})
+			return l.TransferLeadership(context.Background(), "", api.LeaderRequest{To: to, By: "ana"})
 		}
 		if r, err := ask(""); err == nil || !strings.Contains(err.Error(), "n3 has not been elected yet") {
 			t.Errorf("without an election: %+v, %v", r, err)

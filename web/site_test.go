@@ -29,7 +29,7 @@ func startSite(t *testing.T, opts fleet.Options) *site {
 	lab.Must(t, err)
 	s := &site{f, map[string]string{}}
 	for _, role := range []string{"admin", "operate", "read"} {
-		token, err := f.Client(0).CreateToken(t.Context(), api.TokenRequest{Name: role + "-token", Role: role})
+		token, err := api.CreateToken.Send(t.Context(), f.Client(0), api.TokenRequest{Name: role + "-token", Role: role})
 		lab.Must(t, err)
 		s.tokens[role] = token.Token
 	}

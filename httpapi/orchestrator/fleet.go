@@ -85,7 +85,7 @@ func (c *call) raft() (any, error) {
 }
 
 func (c *call) voters() ([]api.NodeStatus, error) {
-	list, err := c.client.Nodes(c.ctx)
+	list, err := api.ListNodes.Send(c.ctx, c.client)
 	return xslices.Filter(list.Nodes, func(n api.NodeStatus) bool { return n.Membership == "voter" }), err
 }
 
@@ -102,7 +102,7 @@ func (c *call) transferLeadership() (any, error) {
 	if !found || hint == "" {
 		return nil, fmt.Errorf("no voter matches %.100s", hint)
 	}
-	_, err = c.client.TransferLeadership(c.ctx, api.LeaderRequest{To: to.Name, By: by})
+	_, err = api.TransferLeadership.Send(c.ctx, c.client, api.LeaderRequest{To: to.Name, By: by})
 	return ok(hint, "%s is the leader", to.Name), err
 }
 
@@ -127,14 +127,14 @@ func (c *call) discover() (any, error) {
 // addCluster adds a cluster, and waits until its seed was read. It removes the cluster again if the
 // seed does not answer or is a replica in another cluster.
 func (c *call) addCluster(name string, seed topology.Addr) (*Instance, error) {
-	config, err := c.client.Config(c.ctx)
+	config, err := api.GetConfig.Send(c.ctx, c.client)
 	if _, exists := config.Clusters[name]; err == nil && exists {
 		err = fmt.Errorf("cluster %s already exists; to use a different name, run `remora cluster add NAME`", name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	added, err := c.client.Configure(c.ctx, api.ConfigRequest{Version: config.Version, By: by,
+	added, err := api.SetConfig.Send(c.ctx, c.client, api.ConfigRequest{Version: config.Version, By: by,
 		Clusters: map[string]policy.Cluster{name: {Seeds: []topology.Addr{seed}, Mode: policy.Observe,
 			Policy: config.Inherited().Policy}}})
 	if err != nil {
@@ -142,7 +142,7 @@ func (c *call) addCluster(name string, seed topology.Addr) (*Instance, error) {
 	}
 	i, err := c.awaitSeed(name, seed)
 	if err != nil {
-		_, notRemoved := c.client.Configure(c.ctx, api.ConfigRequest{Version: added.Version, Remove: []string{name}, By: by})
+		_, notRemoved := api.SetConfig.Send(c.ctx, c.client, api.ConfigRequest{Version: added.Version, Remove: []string{name}, By: by})
 		return nil, errors.Join(err, notRemoved)
 	}
 	return i, nil
@@ -177,7 +177,7 @@ func (c *call) forget() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ok(i.Key, "Instance forgotten: %s", i.addr), c.client.Forget(c.ctx, cl.name, string(i.addr))
+	return ok(i.Key, "Instance forgotten: %s", i.addr), api.ForgetServer.Send(c.ctx, c.client, cl.name, string(i.addr))
 }
 
 // forgetCluster removes an observed cluster. In orchestrator, the next discovery reverts this, so
@@ -191,9 +191,9 @@ func (c *call) forgetCluster() (any, error) {
 		return nil, fmt.Errorf("forgetting the cluster would stop automatic failover for %s; to remove it anyway, run "+
 			"`remora cluster remove %[1]s`", cl.name)
 	}
-	config, err := c.client.Config(c.ctx)
+	config, err := api.GetConfig.Send(c.ctx, c.client)
 	if err == nil {
-		_, err = c.client.Configure(c.ctx, api.ConfigRequest{Version: config.Version, Remove: []string{cl.name}, By: by})
+		_, err = api.SetConfig.Send(c.ctx, c.client, api.ConfigRequest{Version: config.Version, Remove: []string{cl.name}, By: by})
 	}
 	return ok(nil, "Cluster forgotten: %s", cl.name), err
 }

@@ -122,7 +122,7 @@ func (h *Handler) answer(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	session, err := c.client.Session(c.ctx)
+	session, err := api.GetSession.Send(c.ctx, c.client)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func (c *call) selector(n int) string {
 
 func (c *call) set(i *Instance, r api.PropertiesRequest) error {
 	r.Server, r.By = i.addr, by
-	return c.withLeader(func() error { return c.client.SetProperties(c.ctx, i.SuggestedClusterAlias, r) })
+	return c.withLeader(func() error { return api.SetProperties.Send(c.ctx, c.client, r, i.SuggestedClusterAlias) })
 }
 
 func (c *call) tags() (any, error) {
@@ -171,7 +171,7 @@ func (c *call) beginDowntime() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return ok(i.Key, "Downtime begun: %s", i.addr), c.client.Downtime(c.ctx, cl.name, r)
+	return ok(i.Key, "Downtime begun: %s", i.addr), api.SetDowntime.Send(c.ctx, c.client, r, cl.name)
 }
 
 // parseDuration reads one number with the unit s, m, h, d or w.
@@ -193,7 +193,7 @@ func (c *call) endDowntime() (any, error) {
 		return nil, err
 	}
 	if i.IsDowntimed && (c.name == "end-downtime" || isInMaintenance(i)) {
-		err = c.client.Downtime(c.ctx, cl.name, api.DowntimeRequest{Server: i.addr, By: by})
+		err = api.SetDowntime.Send(c.ctx, c.client, api.DowntimeRequest{Server: i.addr, By: by}, cl.name)
 	}
 	return ok(i.Key, "Downtime ended: %s", i.addr), err
 }

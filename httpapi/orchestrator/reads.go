@@ -29,7 +29,7 @@ type cluster struct {
 func (c *call) load(name string) (*cluster, error) {
 	var snapshot model.Input
 	if err := c.withLeader(func() (err error) {
-		snapshot, err = c.client.Snapshot(c.ctx, name)
+		snapshot, err = api.GetSnapshot.Send(c.ctx, c.client, name)
 		return err
 	}); err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (cl *cluster) find(a topology.Addr) *Instance {
 }
 
 func (c *call) loadAll() (list []*cluster, _ error) {
-	config, err := c.client.Config(c.ctx)
+	config, err := api.GetConfig.Send(c.ctx, c.client)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (c *call) matchesSearch(i *Instance) bool {
 }
 
 func (c *call) clusters() (any, error) {
-	status, err := c.client.Status(c.ctx)
+	status, err := api.GetStatus.Send(c.ctx, c.client)
 	names, infos := []string{}, []ClusterInfo{}
 	for i := range status.Clusters {
 		if s := &status.Clusters[i]; s.Primary != "" {
@@ -203,7 +203,7 @@ func (c *call) clusterInfo() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := c.client.Cluster(c.ctx, cl.name)
+	status, err := api.GetCluster.Send(c.ctx, c.client, cl.name)
 	return infoOf(&status), err
 }
 
@@ -300,7 +300,7 @@ func (c *call) analysis() (any, error) {
 		}
 		only = cl.name
 	}
-	status, err := c.client.Status(c.ctx)
+	status, err := api.GetStatus.Send(c.ctx, c.client)
 	if err == nil && status.Leader != status.Node {
 		err = api.ErrNoLeader // an empty list would mean that there are no problems
 	}

@@ -221,8 +221,8 @@ func (c *call) acknowledge() (any, error) {
 	}
 	for _, r := range list {
 		if err == nil && r.Acknowledged == nil && r.Outcome != model.InProgress {
-			err = c.client.Acknowledge(c.ctx, r.Intent.Cluster,
-				api.AcknowledgeRequest{Recovery: r.Intent.ID, By: by, Comment: comment})
+			err = api.Acknowledge.Send(c.ctx, c.client, api.AcknowledgeRequest{Recovery: r.Intent.ID, By: by, Comment: comment},
+				r.Intent.Cluster)
 		}
 	}
 	return ok(cmp.Or(c.arg(1), comment), "Acknowledged"), err
@@ -230,7 +230,7 @@ func (c *call) acknowledge() (any, error) {
 
 // isPaused reports whether all clusters are paused together.
 func (c *call) isPaused() (bool, error) {
-	status, err := c.client.Status(c.ctx)
+	status, err := api.GetStatus.Send(c.ctx, c.client)
 	return slices.ContainsFunc(status.Clusters, func(s api.ClusterStatus) bool {
 		return s.Paused != nil && (s.Paused.Fleet || s.Paused.Other != nil)
 	}), err

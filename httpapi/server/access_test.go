@@ -107,7 +107,7 @@ func TestOnlyAnAdminResumesARollingRestart(t *testing.T) {
 	for _, role := range []access.Role{access.Operate, access.Admin} {
 		c := client(t, url, withToken(n, string(role), role))
 		for action, isForAll := range map[string]bool{"pause": true, "cancel": true, "resume": false, "repeat": false} {
-			_, err := c.ControlOperation(t.Context(), "main", "main-op9", api.ControlRequest{Action: action})
+			_, err := api.ControlOperation.Send(t.Context(), c, api.ControlRequest{Action: action}, "main", "main-op9")
 			if errors.Is(err, api.ErrForbidden) == (isForAll || role == access.Admin) {
 				t.Errorf("%s by %s: %v", action, role, err)
 			}
@@ -129,7 +129,7 @@ func TestAnExpiredOrRevokedTokenIsRefused(t *testing.T) {
 		}
 	}
 	n.tokens[0].Expires = time.Time{}
-	if err := client(t, s, "secret").RevokeToken(t.Context(), "oncall"); err != nil {
+	if err := api.RevokeToken.Send(t.Context(), client(t, s, "secret"), "oncall"); err != nil {
 		t.Fatal(err)
 	}
 	if got := ask(t, s.URL, "GET", "/v1/status", "", bearer(token)); got.status != 401 {
@@ -143,22 +143,22 @@ func TestTheFirstTokenClosesTheAPIForUsers(t *testing.T) {
 	n := leading()
 	s := serve(t, n, "")
 	open := client(t, s, "")
-	if _, err := open.CreateToken(t.Context(), api.TokenRequest{Name: "grafana", Role: "read"}); err == nil ||
+	if _, err := api.CreateToken.Send(t.Context(), open, api.TokenRequest{Name: "grafana", Role: "read"}); err == nil ||
 		!strings.Contains(err.Error(), "the first token must have the admin role") {
 		t.Errorf("a first token that could not create others: %v", err)
 	}
-	first, err := open.CreateToken(t.Context(), api.TokenRequest{Name: "first", Role: "admin", By: "ana"})
+	first, err := api.CreateToken.Send(t.Context(), open, api.TokenRequest{Name: "first", Role: "admin", By: "ana"})
 	if err != nil || first.By != "ana (without login)" {
 		t.Fatalf("%+v, %v", first, err)
 	}
-	if _, err := open.Status(t.Context()); !errors.Is(err, api.ErrUnauthorized) {
+	if _, err := api.GetStatus.Send(t.Context(), open); !errors.Is(err, api.ErrUnauthorized) {
 		t.Errorf("a user without a token: %v", err)
 	}
 	if _, err := (peer.Client{Client: open}).SubmitReport(t.Context(), peer.Report{Node: "n2"}); err != nil {
 		t.Errorf("a sidecar: %v", err)
 	}
-	if _, err := client(t, s, first.Token).CreateToken(t.Context(),
-		api.TokenRequest{Name: "grafana", Role: "read"}); err != nil {
+	if _, err := api.CreateToken.Send(t.Context(), client(t, s, first.Token), api.TokenRequest{Name: "grafana",
+		Role: "read"}); err != nil {
 		t.Errorf("the first token creates another: %v", err)
 	}
 }
@@ -197,8 +197,9 @@ func TestAFollowerForwardsTheCaller(t *testing.T) {
 		status  int
 		by      string
 	}{
-		"a token":                   {plain, with(bearer(oncall)), 204, "ana (token x) (token oncall)"},
-		"a certificate":             {certified(t, "n3", follower, Options{}), map[string]string{}, 204, "ana (token x) (certificate of n3)"},
+		"a token": {plain, with(bearer(oncall)), 204, "ana (token x) (token oncall)"},
+		"a certificate": {certified(t, "n3", follower, Options{}), map[string]string{}, 204,
+			"ana (token x) (certificate of n3)"},
 		"a certificate and a token": {certified(t, "n3", follower, Options{}), bearer(oncall), 204, "ana (token x) (token oncall)"},
 		"no token":                  {plain, with(map[string]string{}), 401, ""},
 		// A proxy does not forward the headers that Connection names.
@@ -269,7 +270,8 @@ func TestOtherHostNamesAreRefused(t *testing.T) {
 		for host, want := range map[string]int{
 			"127.0.0.1:3030": 200, "10.1.2.3": 200, "[::1]:3030": 200, "[::1]": 200, "localhost:1": 200, "LocalHost": 200,
 			"proxy1:3030": 200, "Remora.Example.com.:443": 200, "remora.example.com": 200,
-			"evil.example": 421, "evil.example:3030": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example": 421, "xremora.example.com": 421, ".": 421, ":3030": 421,
+			"evil.example": 421, "evil.example:3030": 421, "127.0.0.1.evil.example": 421, "localhost.evil.example": 421,
+			"xremora.example.com": 421, ".": 421, ":3030": 421,
 		} {
 			for _, path := range []string{"/v1/status", "/v1/health"} {
 				req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+path, nil)
@@ -327,7 +329,7 @@ func TestATokenExpiresByTheTimeOfTheFleet(t *testing.T) {
 func TestNoTokenIsCreatedWhileAnOldSecretIsAccepted(t *testing.T) {
 	n := leading()
 	s := serveWith(t, n, Options{AcceptsOld: yes}, slog.DiscardHandler)
-	_, err := client(t, s, "").CreateToken(t.Context(), api.TokenRequest{Name: "intruder", Role: "admin"})
+	_, err := api.CreateToken.Send(t.Context(), client(t, s, ""), api.TokenRequest{Name: "intruder", Role: "admin"})
 	if err == nil || !strings.Contains(err.Error(), "accept_old") || len(n.Tokens()) > 0 {
 		t.Errorf("%v, %d tokens", err, len(n.Tokens()))
 	}

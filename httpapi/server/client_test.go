@@ -41,7 +41,8 @@ func TestTheErrorForAnInvalidAnswerContainsTheRequest(t *testing.T) {
 	}{
 		"a web page": {
 			200, "text/html", "<html>Welcome</html>",
-			`expected JSON but got "text/html"; check that the address points to Remora's API`, "expected status 204 but got 200 OK; check that the address points to Remora's API",
+			`expected JSON but got "text/html"; check that the address points to Remora's API`,
+			"expected status 204 but got 200 OK; check that the address points to Remora's API",
 		},
 		"an incomplete answer": {
 			200, json, `{"node": "n`,
@@ -50,7 +51,8 @@ func TestTheErrorForAnInvalidAnswerContainsTheRequest(t *testing.T) {
 		},
 		"a wrong type": {
 			200, json, `{"node": 5}`,
-			"this version of Remora cannot parse the response: json: cannot unmarshal number into Go struct field Status.node of type string",
+			"this version of Remora cannot parse the response: json: cannot unmarshal number into Go struct field Status.node " +
+				"of type string",
 			"expected status 204 but got 200 OK; check that the address points to Remora's API",
 		},
 		"no content": {204, "", "", `expected JSON but got ""; check that the address points to Remora's API`, ""},
@@ -58,13 +60,13 @@ func TestTheErrorForAnInvalidAnswerContainsTheRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := answers(t, tc.status, tc.kind, tc.body)
 			c := client(t, s, "hunter2")
-			_, err := c.Status(t.Context())
+			_, err := api.GetStatus.Send(t.Context(), c)
 			wantText(t, err, "GET "+s.URL+"/v1/status: "+tc.statusErr)
 			want := ""
 			if tc.ackErr != "" {
 				want = "POST " + s.URL + "/v1/clusters/main/acknowledge: " + tc.ackErr
 			}
-			wantText(t, c.Acknowledge(t.Context(), "main", api.AcknowledgeRequest{}), want)
+			wantText(t, api.Acknowledge.Send(t.Context(), c, api.AcknowledgeRequest{}, "main"), want)
 		})
 	}
 }
@@ -82,7 +84,7 @@ func TestAnErrorStatusWithoutATextGetsOne(t *testing.T) {
 		{500, "application/json", `{"error": "the disk is full"}`, "the disk is full"},
 	} {
 		s := answers(t, tc.status, tc.kind, tc.body)
-		_, err := client(t, s, "").Status(t.Context())
+		_, err := api.GetStatus.Send(t.Context(), client(t, s, ""))
 		wantText(t, err, s.URL+": "+tc.want)
 		var answer *api.Error
 		if !errors.As(err, &answer) || answer.Status != tc.status {
@@ -109,7 +111,7 @@ func TestTheClientStopsAtItsDeadline(t *testing.T) {
 			// On a busy host, the beginning of the answer may arrive after a short deadline.
 			for timeout := 50 * time.Millisecond; timeout < 10*time.Second; timeout *= 3 {
 				ctx, cancel := context.WithTimeout(t.Context(), timeout)
-				_, err = client(t, s, "").Status(ctx)
+				_, err = api.GetStatus.Send(ctx, client(t, s, ""))
 				cancel()
 				if err == nil || strings.Contains(err.Error(), want) {
 					break
@@ -125,16 +127,17 @@ func TestTheClientStopsAtItsDeadline(t *testing.T) {
 
 func TestBrokenConnections(t *testing.T) {
 	for name, tc := range map[string]struct{ said, want string }{
-		"at once":         {"", "EOF"},
-		"in the header":   {"HTTP/1.1 200 OK\r\nContent-Ty", "transport connection broken: malformed MIME header"},
-		"in the body":     {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "cannot read the response: unexpected EOF"},
-		"not HTTP":        {"5.5.5-10.11.14-MariaDB\r\n\r\n", "malformed HTTP"},
-		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n", "cannot read the response: invalid byte in chunk length"},
+		"at once":       {"", "EOF"},
+		"in the header": {"HTTP/1.1 200 OK\r\nContent-Ty", "transport connection broken: malformed MIME header"},
+		"in the body":   {"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{}", "cannot read the response: unexpected EOF"},
+		"not HTTP":      {"5.5.5-10.11.14-MariaDB\r\n\r\n", "malformed HTTP"},
+		"in its encoding": {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
+			"cannot read the response: invalid byte in chunk length"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			addr := says(t, tc.said)
 			transport := &http.Transport{DisableKeepAlives: true}
-			_, err := api.NewClient(addr, "hunter2", transport).Status(t.Context())
+			_, err := api.GetStatus.Send(t.Context(), api.NewClient(addr, "hunter2", transport))
 			if err == nil || !strings.HasPrefix(err.Error(), "GET http://"+addr+"/v1/status: ") ||
 				!strings.Contains(err.Error(), tc.want) {
 				t.Errorf("%v, want %s", err, tc.want)
@@ -171,7 +174,7 @@ func says(t *testing.T, text string) (addr string) {
 func TestNobodyListens(t *testing.T) {
 	s := httptest.NewServer(http.NotFoundHandler())
 	s.Close()
-	_, err := client(t, s, "").Status(t.Context())
+	_, err := api.GetStatus.Send(t.Context(), client(t, s, ""))
 	var op *net.OpError
 	if !errors.As(err, &op) || op.Op != "dial" || !strings.HasPrefix(err.Error(), "GET "+s.URL+"/v1/status: dial tcp ") {
 		t.Errorf("%v", err)
@@ -186,7 +189,7 @@ func TestTheSizeOfAnAnswerIsLimited(t *testing.T) {
 			}
 		}
 	}))
-	_, err := client(t, s, "").Status(t.Context())
+	_, err := api.GetStatus.Send(t.Context(), client(t, s, ""))
 	wantText(t, err, "GET "+s.URL+"/v1/status: the response exceeds the size limit of 64 MiB")
 }
 
@@ -195,7 +198,7 @@ func TestTheAddressMayBeAURL(t *testing.T) {
 	s := serve(t, n, "")
 	for _, base := range []string{s.URL, s.URL + "/", strings.TrimPrefix(s.URL, "http://")} {
 		transport := &http.Transport{DisableKeepAlives: true}
-		if _, err := api.NewClient(base, "", transport).Status(t.Context()); err != nil {
+		if _, err := api.GetStatus.Send(t.Context(), api.NewClient(base, "", transport)); err != nil {
 			t.Errorf("%s: %v", base, err)
 		}
 	}

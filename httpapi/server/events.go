@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
@@ -94,4 +95,25 @@ func selectEvents(q *api.EventQuery, log *ledger.Events) api.EventsReply {
 		reply.Events = reply.Events[:limit]
 	}
 	return reply
+}
+
+// events answers GET /v1/events from the ledger of this node, so it also works without a leader.
+func (s *server) events(w http.ResponseWriter, r *http.Request) {
+	q, err := readEventQuery(r)
+	log, _ := s.node.Events()
+	switch {
+	case err != nil:
+		s.fail(w, r, err)
+	case !wantsStream(r):
+		s.writeToUser(w, http.StatusOK, selectEvents(&q, s.node.LastKnownEvents()))
+	case s.admitStream(w, r):
+		defer s.streams.add(r, -1)
+		feed := &eventFeed{node: s.node, q: q, began: time.Now()}
+		if q.After != nil {
+			feed.last = *q.After
+		} else if log != nil {
+			feed.last = log.Last
+		}
+		s.follow(w, r, feed)
+	}
 }

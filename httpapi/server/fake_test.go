@@ -77,6 +77,28 @@ func (n *fakeNode) requests() []any {
 	return asked
 }
 
+// Routes has all endpoints that the server leaves to its node. Their handlers record the parameter
+// and the request.
+func (n *fakeNode) Routes() (list []Route) {
+	own := newServer(n, Options{}, slog.New(slog.DiscardHandler)).ownRoutes()
+	replies := map[string]any{api.TransferLeadership.Pattern: n.transferred, api.ApplyFix.Pattern: n.repaired}
+	for _, e := range api.Endpoints() {
+		if slices.ContainsFunc(own, func(r route) bool { return r.Pattern == e.Pattern }) {
+			continue
+		}
+		list = append(list, Route{e, func(_ context.Context, name string, request any) (any, error) {
+			if e.Pattern == api.GetSnapshot.Pattern {
+				return n.Snapshot(name)
+			}
+			if reply, ok := replies[e.Pattern]; ok {
+				return reply, n.note(name, request)
+			}
+			return e.Reply, n.note(name, request)
+		}})
+	}
+	return list
+}
+
 func (n *fakeNode) Name() string { return n.name }
 
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
@@ -129,65 +151,15 @@ func (n *fakeNode) Recover(_ context.Context, cluster string, r api.RecoveryRequ
 
 func (n *fakeNode) Recoveries() []model.Recovery { _ = n.note("recoveries"); return n.recoveries }
 
-func (n *fakeNode) Acknowledge(_ context.Context, cluster string, r api.AcknowledgeRequest) error {
-	return n.note(cluster, r)
-}
-
-func (n *fakeNode) Downtime(_ context.Context, cluster string, r api.DowntimeRequest) error {
-	return n.note(cluster, r)
-}
-
-func (n *fakeNode) Pause(_ context.Context, cluster string, r api.PauseRequest) (api.PauseReply, error) {
-	return api.PauseReply{Running: []string{"main-16"}}, n.note(cluster, r)
-}
-
-func (n *fakeNode) Resume(_ context.Context, cluster string, r api.ResumeRequest) error {
-	return n.note(cluster, r)
-}
-
-func (n *fakeNode) Manage(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
-	return api.ManageReply{}, n.note(cluster, r)
-}
-
-func (*fakeNode) Cancel(context.Context, string, api.CancelRequest) (api.CancelReply, error) {
-	return api.CancelReply{}, nil
-}
-
-func (*fakeNode) ConfirmData(context.Context, string, api.ConfirmDataRequest) error { return nil }
-
-func (*fakeNode) SetWritable(context.Context, string, api.WritableRequest) (api.WritableReply, error) {
-	return api.WritableReply{}, nil
-}
-
-func (*fakeNode) Trend(string) (api.Trend, error) { return api.Trend{}, nil }
-
 func (n *fakeNode) Forget(_ context.Context, cluster string, instance topology.Addr) error {
 	return n.note(cluster, instance)
 }
-
-func (n *fakeNode) TransferLeadership(_ context.Context, r api.LeaderRequest) (api.LeaderReply, error) {
-	return n.transferred, n.note(r)
-}
-
-func (n *fakeNode) RemoveNode(_ context.Context, name string, _ api.RemoveRequest) error {
-	return n.note("remove", name)
-}
-
-func (n *fakeNode) DrainNode(_ context.Context, name string, _ api.DrainRequest) error {
-	return n.note("drain", name)
-}
-
-func (n *fakeNode) Nodes() (api.NodeList, error) { return api.NodeList{}, n.err }
 
 func (n *fakeNode) Config() api.Config { return api.Config{} }
 
 func (n *fakeNode) Configure(_ context.Context, r api.ConfigRequest) (api.ConfigReply, error) {
 	return api.ConfigReply{}, n.note(r)
 }
-
-func (n *fakeNode) Reload() (api.ReloadReply, error) { return api.ReloadReply{}, n.note("reload") }
-
-func (n *fakeNode) Backup(context.Context) (*ledger.State, error) { return ledger.NewState(), n.err }
 
 func (n *fakeNode) Definitions(context.Context) ([]string, error) { return nil, n.err }
 
@@ -203,18 +175,12 @@ func (n *fakeNode) AwaitRoutes(_ context.Context, r peer.RoutesRequest) (peer.Ro
 	return peer.Routes{}, n.note(r)
 }
 
-func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error { return n.note("fenced", name) }
-
 func (n *fakeNode) KV(_ context.Context, cluster string, submit bool) ([]topology.Stored, error) {
 	return n.stored, n.note(cluster, submit)
 }
 
 func (n *fakeNode) Examine(_ context.Context, cluster string) (diagnostics.Report, error) {
 	return n.report, n.note("examine", cluster)
-}
-
-func (n *fakeNode) ApplyFix(_ context.Context, r api.FixRequest) (api.FixReply, error) {
-	return n.repaired, n.note(r)
 }
 
 func (n *fakeNode) ExamineNode(context.Context) (doctor.Node, error) {
@@ -232,8 +198,6 @@ func (n *fakeNode) DrainProxy(_ context.Context, r peer.DrainRequest) (peer.Drai
 }
 
 func (n *fakeNode) FixProxy(_ context.Context, fix diagnostics.Fix) error { return n.note(fix) }
-
-func (n *fakeNode) TestWebhook(_ context.Context, name string) error { return n.note(name) }
 
 func (n *fakeNode) Events() (*ledger.Events, <-chan struct{}) {
 	n.mu.Lock()
@@ -390,14 +354,6 @@ func wantAnswer[T any](t *testing.T, want, have T, err error) {
 
 func (n *fakeNode) PlanRelease(context.Context, string) ([]string, error) { return nil, nil }
 
-func (n *fakeNode) Release(_ context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
-	return api.ManageReply{}, n.note(cluster, r)
-}
-
-func (n *fakeNode) Upgrade(_ context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
-	return api.UpgradeReply{}, n.note(r)
-}
-
 func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.OperationRequest) (model.Operation,
 	error) {
 	return model.Operation{Order: r.Order}, n.note(cluster, r)
@@ -412,10 +368,6 @@ func (n *fakeNode) ControlOperation(_ context.Context, cluster, id string, r api
 	return model.Operation{ID: id}, n.note(cluster, r)
 }
 
-func (n *fakeNode) SetProperties(_ context.Context, cluster string, r api.PropertiesRequest) error {
-	return n.note(cluster, r)
-}
-
 func (n *fakeNode) ClusterOf(topology.Addr) string { return "main" }
 
 func (n *fakeNode) RouteOf(topology.Addr) (topology.Route, error) {
@@ -423,11 +375,3 @@ func (n *fakeNode) RouteOf(topology.Addr) (topology.Route, error) {
 }
 
 func (n *fakeNode) LastKnownEvents() *ledger.Events { log, _ := n.Events(); return log }
-
-func (n *fakeNode) TestHook(context.Context, string, api.HookTestRequest) (model.HookResult, error) {
-	return model.HookResult{}, nil
-}
-
-func (*fakeNode) SiteReport(context.Context, string, api.SiteQuestion) (model.SiteReport, error) {
-	return model.SiteReport{}, nil
-}

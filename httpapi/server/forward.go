@@ -19,7 +19,11 @@ const forwardedHeader = "X-Remora-Forwarded-By"
 
 // onLeader is like [handle], but it forwards the request unless this node is the leader.
 func onLeader[In any](s *server, do func(*http.Request, In) (any, error)) http.HandlerFunc {
-	local := handle(s, do)
+	return s.forwarding(handle(s, do))
+}
+
+// forwarding calls local on the leader, and forwards the request on other nodes.
+func (s *server) forwarding(local http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if _, here := s.node.Leader(); here {
 			local(w, r)

@@ -19,28 +19,34 @@ import (
 
 // atLeader contains requests that only a leader can answer.
 var atLeader = map[string]func(context.Context, *api.Client) error{
-	"snapshot": func(ctx context.Context, c *api.Client) error { _, err := c.Snapshot(ctx, "main"); return err },
+	"snapshot": func(ctx context.Context, c *api.Client) error {
+		_, err := api.GetSnapshot.Send(ctx, c, "main")
+		return err
+	},
 	"recover": func(ctx context.Context, c *api.Client) error {
 		_, err := c.Recover(ctx, "main", api.RecoveryRequest{Request: model.Request{Kind: model.KindFailover}})
 		return err
 	},
 	"kv": func(ctx context.Context, c *api.Client) error { _, err := c.KV(ctx, "main", true); return err },
 	"transfer": func(ctx context.Context, c *api.Client) error {
-		_, err := c.TransferLeadership(ctx, api.LeaderRequest{})
+		_, err := api.TransferLeadership.Send(ctx, c, api.LeaderRequest{})
 		return err
 	},
 	"repair": func(ctx context.Context, c *api.Client) error {
-		_, err := c.ApplyFix(ctx, api.FixRequest{})
+		_, err := api.ApplyFix.Send(ctx, c, api.FixRequest{})
 		return err
 	},
-	"forget": func(ctx context.Context, c *api.Client) error { return c.Forget(ctx, "main", "db1:3306") },
+	"forget": func(ctx context.Context, c *api.Client) error {
+		return api.ForgetServer.Send(ctx, c, "main", "db1:3306")
+	},
 }
 
 func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
 	for name, tc := range map[string]struct{ leader, want string }{
-		"none known": {"", "no leader: n2 cannot forward the request. To elect a leader, a majority of the voters must be able to reach each other"},
+		"none known": {"", "no leader: n2 cannot forward the request. To elect a leader, a majority of the voters must be able to " +
+			"reach each other"},
 		"nobody listens": {dead.URL, "no leader: n2 got no response from the leader at " + dead.URL + ": " +
 			dead.Listener.Addr().String() + ": it refused the connection"},
 		"a bad address":    {"http://a b", `no leader: n2 got no response from the leader at http://a b: parse`},
@@ -55,11 +61,11 @@ func TestWithoutALeaderAFollowerAnswersSomeRequests(t *testing.T) {
 				}
 			}
 			wantAsked(t, n)
-			status, err := c.Status(t.Context())
+			status, err := api.GetStatus.Send(t.Context(), c)
 			wantAnswer(t, n.status, status, err)
 			list, err := c.Recoveries(t.Context())
 			wantAnswer(t, []model.Recovery{}, list, err)
-			tree, err := c.Topology(t.Context(), "main")
+			tree, err := api.GetTopology.Send(t.Context(), c, "main")
 			if err != nil || tree.Node != "n2" {
 				t.Errorf("the topology of node %q: %v", tree.Node, err)
 			}
@@ -97,7 +103,7 @@ func TestARequestIsForwardedOnce(t *testing.T) {
 			t.Errorf("%s: %d nodes were asked, want 2", what, n)
 		}
 	}
-	status, err := c.Status(t.Context())
+	status, err := api.GetStatus.Send(t.Context(), c)
 	wantAnswer(t, b.status, status, err)
 	wantAsked(t, a)
 }
@@ -147,10 +153,10 @@ func TestALeaderThatDoesNotRespond(t *testing.T) {
 	s := newServer(n, Options{}, slog.New(slog.DiscardHandler))
 	s.patience = 50 * time.Millisecond
 	c := client(t, serveHandler(t, s.handler()), "")
-	status, err := c.Status(t.Context())
+	status, err := api.GetStatus.Send(t.Context(), c)
 	wantAnswer(t, n.status, status, err)
 
-	if _, err := c.Snapshot(ctx, "main"); !errors.Is(err, context.Canceled) {
+	if _, err := api.GetSnapshot.Send(ctx, c, "main"); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v, want a cancellation", err)
 	}
 	select {
@@ -171,7 +177,7 @@ func TestALeaderThatFailsDuringItsAnswer(t *testing.T) {
 	quiet.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
 	quiet.Start()
 	t.Cleanup(quiet.Close)
-	_, err := client(t, quiet, "").Snapshot(t.Context(), "main")
+	_, err := api.GetSnapshot.Send(t.Context(), client(t, quiet, ""), "main")
 	if err == nil || !strings.Contains(err.Error(), "GET "+quiet.URL+"/v1/clusters/main/snapshot: ") {
 		t.Errorf("%v", err)
 	}

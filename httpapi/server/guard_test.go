@@ -15,6 +15,8 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/httpapi/peer"
+
+	"github.com/remora-ha/remora/api"
 )
 
 // askOnly sends a request and does not read the answer.
@@ -89,7 +91,7 @@ func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 	n.requests()
 	soon, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := c.Fleet(soon); err == nil || len(n.requests()) > 0 {
+	if _, err := api.GetFleet.Send(soon, c); err == nil || len(n.requests()) > 0 {
 		t.Errorf("a user did not wait: %v", err)
 	}
 	<-s.turns
@@ -99,7 +101,7 @@ func TestHeartbeatsAndOperatorsDoNotWaitForReaders(t *testing.T) {
 			t.Errorf("a stream: %d, %d turns", status, len(s.turns))
 		}
 	}
-	if _, err := c.Fleet(t.Context()); err != nil {
+	if _, err := api.GetFleet.Send(t.Context(), c); err != nil {
 		t.Error(err)
 	}
 }

@@ -43,7 +43,7 @@ func (s *server) healthRoutes() []route {
 	return []route{
 		{unlisted("GET /health/primary/{server}", anybody), primary}, {unlisted("OPTIONS /health/primary/{server}", anybody), primary},
 		{unlisted("GET /health/reader/{server}", anybody), reader}, {unlisted("OPTIONS /health/reader/{server}", anybody), reader},
-		{api.GetHealth, s.health},
+		{api.GetHealth.Endpoint, s.health},
 		// OPTIONS is the default method of HAProxy's `option httpchk`.
 		{unlisted("GET /health/live", anybody), live}, {unlisted("OPTIONS /health/live", anybody), live},
 		{unlisted("GET /health/ready", anybody), ready}, {unlisted("OPTIONS /health/ready", anybody), ready},

@@ -260,7 +260,7 @@ func TestAHostInAURLHasTheLimitOfHosts(t *testing.T) {
 }
 
 func TestTheClientNamesTheLimitOfAURLThatNoServerWouldRead(t *testing.T) {
-	_, err := client(t, serve(t, leading(), ""), "").Cluster(t.Context(), letters(2<<20))
+	_, err := api.GetCluster.Send(t.Context(), client(t, serve(t, leading(), ""), ""), letters(2<<20))
 	if !errors.Is(err, api.ErrBadInput) || !strings.HasSuffix(err.Error(), "the limit is 1000 bytes") || len(err.Error()) > 200 {
 		t.Errorf("got %.300v", err)
 	}

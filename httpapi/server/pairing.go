@@ -17,8 +17,8 @@ import (
 // pairingRoutes are all that an invitation permits.
 func (s *server) pairingRoutes() []route {
 	return []route{
-		{api.GetPairing, onLeader(s, func(r *http.Request, _ none) (any, error) { return s.pairing(r) })},
-		{api.Pair, onLeader(s, s.pair)},
+		{api.GetPairing.Endpoint, onLeader(s, func(r *http.Request, _ none) (any, error) { return s.pairing(r) })},
+		{api.Pair.Endpoint, onLeader(s, s.pair)},
 	}
 }
 

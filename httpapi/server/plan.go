@@ -8,30 +8,31 @@ import (
 )
 
 // runPlanned calls do, unless the request names a plan that has changed. An answer that shows a
-// plan gets its ID; see [api.PlanHeader].
-func runPlanned[In any](s *server, w http.ResponseWriter, r *http.Request, in In,
-	do func(*http.Request, In) (any, error)) (any, error) {
-	dry, seen := in, r.Header.Get(api.PlanHeader)
-	dryRun := dryRunField(&dry)
+// plan gets its ID; see [api.PlanHeader]. in points to the request, and do gets a copy.
+func (s *server) runPlanned(w http.ResponseWriter, r *http.Request, in any,
+	do func(*http.Request, any) (any, error)) (any, error) {
+	run := func() (any, error) { return do(r, reflect.ValueOf(in).Elem().Interface()) }
+	dryRun, seen := dryRunField(in), r.Header.Get(api.PlanHeader)
 	if r.Method == http.MethodGet || (dryRun != nil && *dryRun) {
-		out, err := do(r, in)
+		out, err := run()
 		if id := api.PlanID(out); err == nil && id != "" {
 			w.Header().Set(api.PlanHeader, id)
 		}
 		return out, err
 	}
-	if q, isRecovery := any(&in).(*api.RecoveryRequest); isRecovery {
+	if q, isRecovery := in.(*api.RecoveryRequest); isRecovery {
 		q.SeenPlan = seen // the leader compares it with the decision that it executes
-		return do(r, in)
+		return run()
 	}
 	if seen == "" || s.isRepeated(r, in) {
-		return do(r, in)
+		return run()
 	}
 	var current any
 	var err error
 	if dryRun != nil {
 		*dryRun = true
-		current, err = do(r, dry)
+		current, err = run()
+		*dryRun = false
 	} else {
 		current, err = s.stateBefore(r)
 	}
@@ -41,7 +42,7 @@ func runPlanned[In any](s *server, w http.ResponseWriter, r *http.Request, in In
 	if err := api.CheckPlan(seen, current); err != nil {
 		return nil, err
 	}
-	return do(r, in)
+	return run()
 }
 
 // dryRunField returns that field of the request to which in points; nil if it has none.
@@ -56,7 +57,7 @@ func dryRunField(in any) *bool {
 
 // isRepeated reports whether a request has already begun its operation, which has changed the plan.
 func (s *server) isRepeated(r *http.Request, in any) bool {
-	q, isOperation := in.(api.OperationRequest)
+	q, isOperation := in.(*api.OperationRequest)
 	if !isOperation || q.ID == "" {
 		return false
 	}

@@ -41,6 +41,10 @@ func (n *planningNode) BeginOperation(_ context.Context, _ string, r api.Operati
 	return model.Operation{Plan: []model.Step{{Kind: model.Repoint, Source: n.primary}}}, nil
 }
 
+func (n *planningNode) Routes() []Route {
+	return []Route{Call(api.SetWritable, n.SetWritable), Command(api.ResumeCluster, n.Resume), Command(api.ResumeFleet, n.Resume)}
+}
+
 func (n *planningNode) SetWritable(_ context.Context, _ string, r api.WritableRequest) (api.WritableReply, error) {
 	n.count(r.DryRun)
 	return api.WritableReply{Step: model.Step{Target: n.primary}}, nil

@@ -1,14 +1,17 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/httpapi/report"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -53,4 +56,39 @@ func (s *server) recovery(r *http.Request) (model.Recovery, error) {
 	}
 	return model.Recovery{}, fmt.Errorf("recovery %.100q: %w; run `remora recovery list` for a list", r.PathValue("id"),
 		api.ErrNotFound)
+}
+
+// report answers GET /v1/recoveries/{id}/report.
+func (s *server) report(w http.ResponseWriter, r *http.Request) {
+	format := r.URL.Query().Get("format")
+	if !slices.Contains([]string{"", "markdown", "html"}, format) {
+		s.fail(w, r, fmt.Errorf("%w: unknown format %.50q; use markdown or html", api.ErrBadInput, format))
+		return
+	}
+	rec, err := s.recovery(r)
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	in := report.Incident{Recovery: rec, History: s.recoveries(r)}
+	for _, n := range s.node.Status().Nodes {
+		if !n.Witness {
+			in.Proxies = append(in.Proxies, n.Name)
+		}
+	}
+	in.Events, _ = s.node.LastKnownEvents().After(0)
+	var b bytes.Buffer
+	content, write := "text/markdown; charset=utf-8", report.New(&in).Markdown
+	if format == "html" {
+		content, write = "text/html; charset=utf-8", report.New(&in).HTML
+		w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'")
+	}
+	if err := write(&b); err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	w.Header().Set("Content-Type", content)
+	if _, err := w.Write(b.Bytes()); err != nil {
+		s.log.Debug("answer not delivered", "error", err)
+	}
 }

@@ -31,7 +31,7 @@ func TestSavedTransactionsAreDeliveredByEveryNode(t *testing.T) {
 	other := serveWith(t, &fakeNode{name: "n2"}, Options{Archive: archive{owner.URL}, ToLeader: owner.Client().Transport},
 		slog.DiscardHandler)
 	for _, c := range []*api.Client{client(t, owner, ""), client(t, other, "")} {
-		if list, err := c.RescuedFiles(t.Context()); err != nil || len(list) != 1 {
+		if list, err := api.ListRescued.Send(t.Context(), c); err != nil || len(list) != 1 {
 			t.Errorf("%v, %v", list, err)
 		}
 		if text, err := c.Rescued(t.Context(), "lost.sql"); err != nil || string(text) != "INSERT …" {

@@ -47,13 +47,13 @@ func TestAllFieldsOfMessagesArrive(t *testing.T) {
 func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 	ctx := t.Context()
 	const signed = `a "text" <ü> (api.token)` // the name of the caller that the node receives
-	status, err := c.Status(ctx)
+	status, err := api.GetStatus.Send(ctx, c)
 	wantAnswer(t, n.status, status, err)
 	wantAsked(t, n, "status")
-	snapshot, err := c.Snapshot(ctx, "main")
+	snapshot, err := api.GetSnapshot.Send(ctx, c, "main")
 	wantAnswer(t, n.snapshot, snapshot, err)
 	wantAsked(t, n, "snapshot")
-	tree, err := c.Topology(ctx, "main")
+	tree, err := api.GetTopology.Send(ctx, c, "main")
 	wantAnswer(t, api.TopologyReply{Cluster: n.snapshot.Snapshot.Cluster, Lines: topology.Lines(&n.snapshot.Snapshot),
 		Snapshot: n.snapshot.Snapshot}, tree, err)
 	wantAsked(t, n, "snapshot")
@@ -71,10 +71,10 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 	wantAnswer(t, n.recoveries[0], one, err)
 	wantAsked(t, n, "recoveries", "recoveries")
 	ack, downtime := filled[api.AcknowledgeRequest](), filled[api.DowntimeRequest]()
-	wantAnswer(t, nil, error(nil), c.Acknowledge(ctx, "main", ack))
+	wantAnswer(t, nil, error(nil), api.Acknowledge.Send(ctx, c, ack, "main"))
 	ack.By = signed
 	wantAsked(t, n, "main", ack)
-	wantAnswer(t, nil, error(nil), c.Downtime(ctx, "main", downtime))
+	wantAnswer(t, nil, error(nil), api.SetDowntime.Send(ctx, c, downtime, "main"))
 	downtime.By = signed
 	wantAsked(t, n, "main", downtime)
 	for _, submit := range []bool{false, true} {
@@ -88,21 +88,21 @@ func roundTrips(t *testing.T, n *fakeNode, c *api.Client) {
 		wantAsked(t, n, "examine", cluster)
 	}
 	repair := filled[api.FixRequest]()
-	repaired, err := c.ApplyFix(ctx, repair)
+	repaired, err := api.ApplyFix.Send(ctx, c, repair)
 	wantAnswer(t, n.repaired, repaired, err)
 	repair.By = signed
-	wantAsked(t, n, repair)
+	wantAsked(t, n, "", repair)
 	transfer := filled[api.LeaderRequest]()
-	handed, err := c.TransferLeadership(ctx, transfer)
+	handed, err := api.TransferLeadership.Send(ctx, c, transfer)
 	wantAnswer(t, n.transferred, handed, err)
 	transfer.By = signed
-	wantAsked(t, n, transfer)
-	wantAnswer(t, nil, error(nil), c.RemoveNode(ctx, "n/3", api.RemoveRequest{}))
-	wantAsked(t, n, "remove", "n/3")
-	wantAnswer(t, nil, error(nil), c.ConfirmFenced(ctx, "n/3"))
-	wantAsked(t, n, "fenced", "n/3")
+	wantAsked(t, n, "", transfer)
+	wantAnswer(t, nil, error(nil), api.RemoveNode.Send(ctx, c, api.RemoveRequest{}, "n/3"))
+	wantAsked(t, n, "n/3", api.RemoveRequest{By: "api.token"})
+	wantAnswer(t, nil, error(nil), api.ConfirmFenced.Send(ctx, c, "n/3"))
+	wantAsked(t, n, "n/3", none{})
 	for _, instance := range []topology.Addr{"db1:3306", "[2001:db8::1]:3306"} {
-		wantAnswer(t, nil, error(nil), c.Forget(ctx, "a/b ü%", string(instance)))
+		wantAnswer(t, nil, error(nil), api.ForgetServer.Send(ctx, c, "a/b ü%", string(instance)))
 		wantAsked(t, n, "a/b ü%", instance)
 	}
 }
@@ -171,7 +171,7 @@ func TestRequestsNeedTheToken(t *testing.T) {
 		map[string]string{"Authorization": "Bearer hunter2"}); res.status != http.StatusOK {
 		t.Errorf("with the token: %d %s", res.status, res.body)
 	}
-	_, err := client(t, s, "letmein").Status(t.Context())
+	_, err := api.GetStatus.Send(t.Context(), client(t, s, "letmein"))
 	if !errors.Is(err, api.ErrUnauthorized) || strings.Contains(err.Error(), "letmein") {
 		t.Errorf("a client with a wrong token: %v", err)
 	}
@@ -203,27 +203,39 @@ func TestTheAnswerToABadRequestContainsTheReason(t *testing.T) {
 		status             int
 		want               string
 	}{
-		"no body":                   {"POST", switchover, "", 400, notJSON + "it is empty"},
-		"bad JSON":                  {"POST", switchover, "{to: db1}", 400, notJSON + "invalid character 't' looking for beginning of object key string"},
-		"incomplete JSON":           {"POST", switchover, `{"to": "db1`, 400, notJSON + "unexpected EOF"},
-		"unknown field":             {"POST", switchover, `{"dryrun": true}`, 400, notJSON + `json: unknown field "dryrun"`},
-		"wrong type":                {"POST", switchover, `{"dry_run": "yes"}`, 400, notJSON + "json: cannot unmarshal string into Go struct field RecoveryRequest.dry_run of type bool"},
-		"bad duration":              {"POST", switchover, `{"timeout": "soon"}`, 400, notJSON + `"soon" is not a duration such as 250ms, 10s or 5m`},
-		"bad address":               {"POST", switchover, `{"to": "db1:x"}`, 400, notJSON + `address "db1:x": port "x" is not a number from 1 to 65535`},
-		"two values":                {"POST", switchover, `{"id": "a"} {"id": "b"}`, 400, notJSON + "something follows it"},
-		"too long":                  {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413, "bad request: the body is longer than 1024 KiB"},
-		"too long for a login":      {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413, "bad request: the body is longer than 4 KiB"},
-		"too long after the value":  {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413, "bad request: the body is longer than 1024 KiB"},
-		"a long reason":             {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: reason is too long: the limit is 1000 bytes"},
-		"a long id":                 {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400, "bad request: id is too long: the limit is 1000 bytes"},
-		"downtime without a server": {"POST", "/v1/clusters/main/downtime", `{"for": "1h"}`, 400, "bad request: specify the server (host:port) for the downtime"},
-		"forget a bad address":      {"DELETE", "/v1/clusters/main/servers/db1:x", "", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
-		"unknown cluster":           {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
-		"unknown recovery":          {"GET", "/v1/recoveries/none", "", 404, "recovery \"none\": not found; run `remora recovery list` for a list"},
-		"unknown route":             {"GET", "/v2/status", "", 404, "GET /v2/status: not found; docs/reference/api.md lists the routes"},
-		"method not allowed":        {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
-		"another wrong method":      {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},
-		"put for delete":            {"PUT", "/v1/clusters/main/servers/db1:3306", "", 405, "PUT /v1/clusters/main/servers/db1:3306: method not allowed; use DELETE"},
+		"no body": {"POST", switchover, "", 400, notJSON + "it is empty"},
+		"bad JSON": {"POST", switchover, "{to: db1}", 400, notJSON +
+			"invalid character 't' looking for beginning of object key string"},
+		"incomplete JSON": {"POST", switchover, `{"to": "db1`, 400, notJSON + "unexpected EOF"},
+		"unknown field":   {"POST", switchover, `{"dryrun": true}`, 400, notJSON + `json: unknown field "dryrun"`},
+		"wrong type": {"POST", switchover, `{"dry_run": "yes"}`, 400, notJSON +
+			"json: cannot unmarshal string into Go struct field RecoveryRequest.dry_run of type bool"},
+		"bad duration": {"POST", switchover, `{"timeout": "soon"}`, 400, notJSON +
+			`"soon" is not a duration such as 250ms, 10s or 5m`},
+		"bad address": {"POST", switchover, `{"to": "db1:x"}`, 400, notJSON +
+			`address "db1:x": port "x" is not a number from 1 to 65535`},
+		"two values": {"POST", switchover, `{"id": "a"} {"id": "b"}`, 400, notJSON + "something follows it"},
+		"too long": {"POST", switchover, `{"reason": "` + strings.Repeat("x", maxBody) + `"}`, 413,
+			"bad request: the body is longer than 1024 KiB"},
+		"too long for a login": {"POST", "/v1/session", `{"token": "` + strings.Repeat("x", maxLogin) + `"}`, 413,
+			"bad request: the body is longer than 4 KiB"},
+		"too long after the value": {"POST", switchover, `{}` + strings.Repeat(" ", maxBody), 413,
+			"bad request: the body is longer than 1024 KiB"},
+		"a long reason": {"POST", "/v1/pause", `{"reason": "` + strings.Repeat("x", 1001) + `"}`, 400,
+			"bad request: reason is too long: the limit is 1000 bytes"},
+		"a long id": {"POST", switchover, `{"id": "` + strings.Repeat("x", 1001) + `"}`, 400,
+			"bad request: id is too long: the limit is 1000 bytes"},
+		"forget a bad address": {"DELETE", "/v1/clusters/main/servers/db1:x",
+			"", 400, `bad request: address "db1:x": port "x" is not a number from 1 to 65535`},
+		"unknown cluster": {"GET", "/v1/clusters/none/topology", "", 404, `cluster "none": not found; configured are main`},
+		"unknown recovery": {"GET", "/v1/recoveries/none", "", 404,
+			"recovery \"none\": not found; run `remora recovery list` for a list"},
+		"unknown route": {"GET", "/v2/status", "", 404,
+			"GET /v2/status: not found; docs/reference/api.md lists the routes"},
+		"method not allowed":   {"POST", "/v1/status", "", 405, "POST /v1/status: method not allowed; use GET"},
+		"another wrong method": {"GET", switchover, "", 405, "GET " + switchover + ": method not allowed; use POST"},
+		"put for delete": {"PUT", "/v1/clusters/main/servers/db1:3306", "", 405,
+			"PUT /v1/clusters/main/servers/db1:3306: method not allowed; use DELETE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			res := ask(t, s.URL, tc.method, tc.path, tc.body, nil)

@@ -122,9 +122,9 @@ func (s *server) saveSessions() {
 // revoked or expired token ends the session at once.
 func (s *server) sessionRoutes() []route {
 	return []route{
-		{api.GetSession, s.onOwnHost(s.showSession)},
-		{api.LogIn, s.onOwnHost(s.login)},
-		{api.LogOut, s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
+		{api.GetSession.Endpoint, s.onOwnHost(s.showSession)},
+		{api.LogIn.Endpoint, s.onOwnHost(s.login)},
+		{api.LogOut.Endpoint, s.onOwnHost(func(w http.ResponseWriter, r *http.Request) {
 			if s.sessions.end(sessionID(r)) {
 				s.saveSessions()
 			}

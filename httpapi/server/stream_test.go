@@ -156,7 +156,7 @@ func TestTheNumberOfStreamsIsLimited(t *testing.T) {
 		wantLine(t, lines,
 			`{"error":"n1 allows at most 200 event streams in total and 150 per token; close some browser tabs, or stop other clients that follow events"}`)
 	}
-	if _, err := client(t, s, token).Status(t.Context()); err != nil {
+	if _, err := api.GetStatus.Send(t.Context(), client(t, s, token)); err != nil {
 		t.Errorf("another request: %v", err)
 	}
 	wantLine(t, first, "retry: 1000")

@@ -13,11 +13,11 @@ import (
 // tokenRoutes are the requests about the API tokens in the ledger.
 func (s *server) tokenRoutes() []route {
 	return []route{
-		{api.ListTokens, onLeader(s, func(*http.Request, none) (any, error) {
+		{api.ListTokens.Endpoint, onLeader(s, func(*http.Request, none) (any, error) {
 			return s.tokens(), nil
 		})},
-		{api.CreateToken, onLeader(s, s.createToken)},
-		{api.RevokeToken, onLeader(s, func(r *http.Request, _ none) (any, error) {
+		{api.CreateToken.Endpoint, onLeader(s, s.createToken)},
+		{api.RevokeToken.Endpoint, onLeader(s, func(r *http.Request, _ none) (any, error) {
 			return nil, s.node.RevokeToken(r.Context(), r.PathValue("name"))
 		})},
 	}

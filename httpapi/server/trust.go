@@ -15,7 +15,6 @@ type Trust interface {
 	CheckServers(ctx context.Context, r api.CheckRequest, mayTrust bool) (api.CheckReply, error)
 	Trusted() []policy.TrustedServer
 	Trust(ctx context.Context, r api.TrustRequest) error
-	Distrust(ctx context.Context, r api.DistrustRequest) error
 	// AssumeTrust trusts servers on this node until `end` is called.
 	AssumeTrust(servers []policy.TrustedServer, by string) (end func(), err error)
 }
@@ -57,7 +56,7 @@ func (s *server) assuming(r *http.Request, servers []policy.TrustedServer, isDry
 
 func (s *server) trustRoutes() []route {
 	return []route{
-		{api.CheckServers, onLeader(s, func(r *http.Request, q api.CheckRequest) (any, error) {
+		{api.CheckServers.Endpoint, onLeader(s, func(r *http.Request, q api.CheckRequest) (any, error) {
 			return s.assuming(r, q.Trust, true, q.By, func() (any, error) {
 				why := s.whyNoTrust(r)
 				reply, err := s.node.CheckServers(r.Context(), q, why == "")
@@ -67,17 +66,14 @@ func (s *server) trustRoutes() []route {
 				return reply, err
 			})
 		})},
-		{api.ListTrusted, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
+		{api.ListTrusted.Endpoint, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
 			return s.node.Trusted(), nil
 		}))},
-		{api.TrustServers, onLeader(s, func(r *http.Request, q api.TrustRequest) (any, error) {
+		{api.TrustServers.Endpoint, onLeader(s, func(r *http.Request, q api.TrustRequest) (any, error) {
 			if why := s.whyNoTrust(r); why != "" {
 				return nil, fmt.Errorf("%w: %s", api.ErrForbidden, why)
 			}
 			return nil, s.node.Trust(r.Context(), q)
-		})},
-		{api.DistrustServer, onLeader(s, func(r *http.Request, q api.DistrustRequest) (any, error) {
-			return nil, s.node.Distrust(r.Context(), q)
 		})},
 	}
 }

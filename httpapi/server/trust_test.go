@@ -30,8 +30,6 @@ func (*fakeNode) Trusted() []policy.TrustedServer { return nil }
 
 func (n *fakeNode) Trust(context.Context, api.TrustRequest) error { return n.note("trusted") }
 
-func (*fakeNode) Distrust(context.Context, api.DistrustRequest) error { return nil }
-
 func (n *fakeNode) AssumeTrust([]policy.TrustedServer, string) (func(), error) {
 	return func() { _ = n.note("ended") }, n.note("trusted")
 }

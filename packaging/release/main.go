@@ -57,7 +57,7 @@ func run(version string, platforms []string, dir string) error {
 	if err := cmp.Or(os.RemoveAll(dir), os.RemoveAll("bin/manuals"), os.MkdirAll(dir, 0o755)); err != nil {
 		return err
 	}
-	if _, err := output(nil, "go", "run", "./test/schemas/cmd/manuals", "bin/manuals", r.version,
+	if _, err := output(nil, "go", "run", "./tools/generate/cmd/manuals", "bin/manuals", r.version,
 		r.time.Format(time.DateOnly)); err != nil {
 		return err
 	}

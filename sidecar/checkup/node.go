@@ -109,8 +109,8 @@ func DialError(ctx context.Context, addr string) string {
 	return ""
 }
 
-// SettingDigests returns a digest of each setting that must be the same on all nodes, by its name in the
-// configuration file. The digests contain no secrets.
+// SettingDigests returns a digest of each setting that must be the same on all nodes, by its name
+// in the configuration file. The digests contain no secrets.
 func (e *examiner) SettingDigests() map[string]string {
 	current := e.cfg.Current()
 	lease, raft, servers := e.cfg.Lease, e.cfg.Raft, current.MySQL

@@ -443,3 +443,11 @@ func (ctl *Controller) commit(ctx context.Context, warning string, cmd ledger.Co
 	}
 	return err == nil
 }
+
+// AwaitCycle returns when the current cycle and the request of an operator have ended, or when ctx
+// ends. Later decisions use the current ledger.
+func (ctl *Controller) AwaitCycle(ctx context.Context) {
+	if ctl.turn.Take(ctx) {
+		ctl.turn.End()
+	}
+}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
@@ -75,9 +73,6 @@ func (ctl *Controller) PendingSteps(id string) []model.StepResult {
 
 // DisallowedServers returns the discovered servers that discovery.allow does not allow.
 func (ctl *Controller) DisallowedServers() []topology.Addr { return ctl.discovery.KeptAway() }
-
-// Trend returns the lag and the commit time that this leader has measured in the last hour.
-func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.Trend.LastHour(time.Now()) }
 
 // readAll makes all sidecars read the cluster now. It returns the case when no more answers are
 // expected, or after the detection timeout. Then unread is a server that nobody has read yet.
@@ -149,22 +144,7 @@ func (ctl *Controller) pendingReplicationStarts(c *model.Input) (list []model.Pe
 	return list
 }
 
-// AwaitCycle returns when the current cycle and the request of an operator have ended, or when ctx
-// ends. Later decisions use the current ledger.
-func (ctl *Controller) AwaitCycle(ctx context.Context) {
-	if ctl.turn.Take(ctx) {
-		ctl.turn.End()
-	}
-}
-
 // assessed returns the assessment of the cluster by the current readings.
 func (ctl *Controller) assessed() *assess.Cluster {
 	return assess.Of(new(ctl.WithLeaderState(ctl.InputOf(nil))))
-}
-
-// RunPreflight tests the servers now, and returns whether a failover would work.
-func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
-	ctl.Tests.TestNow(ctx, ctl.cluster)
-	ctl.tables.compareNow(ctx)
-	return decision.Examine(ctl.assessed()).Readiness
 }

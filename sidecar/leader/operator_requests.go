@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
@@ -232,4 +233,14 @@ func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (mod
 	result := ctl.hooks.Run(ctx, c, r.Number-1, o, hookrun.TestVariable)
 	ctl.Log.Info("hook tested", "hook", result.String(), "by", r.By, "error", result.Error)
 	return result, ctl.hooks.NoteRun(ctx, c, result)
+}
+
+// Trend returns the lag and the commit time that this leader has measured in the last hour.
+func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.Trend.LastHour(time.Now()) }
+
+// RunPreflight tests the servers now, and returns whether a failover would work.
+func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
+	ctl.Tests.TestNow(ctx, ctl.cluster)
+	ctl.tables.compareNow(ctx)
+	return decision.Examine(ctl.assessed()).Readiness
 }

@@ -32,7 +32,7 @@
 // (sidecar/proxy/fence.go). If ProxySQL does not answer, proxysql.fencing can block its clients.
 //
 // A voter or an agent that cannot store a route does not acknowledge it, even if it has fenced its
-// proxy. Each sidecar tests its disk every second (sidecar/disk.go), and reports a failure. During
+// proxy. Each sidecar tests its disk every second (package disk), and reports a failure. During
 // a recovery the leader renews no lease of such a node, and treats it as silent with its stored
 // route.
 package lease

@@ -10,7 +10,21 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/httpapi/server"
+	"github.com/remora-ha/remora/sidecar/leader"
 )
+
+func (s *Handlers) clusterRoutes() []server.Route {
+	return []server.Route{
+		server.Call(api.ManageCluster, s.Manage),
+		server.Call(api.ReleaseCluster, onController(s, (*leader.Controller).Release)),
+		server.Call(api.SetWritable, onController(s, (*leader.Controller).SetWritable)),
+		server.Call(api.RunHookTest, onController(s, (*leader.Controller).TestHook)),
+		server.Call(api.AskSite, s.SiteReport),
+		server.Query(api.GetSnapshot, s.Snapshot),
+		server.Query(api.GetTrend, s.trend),
+	}
+}
 
 // Manage ends the observe mode of a cluster. It is the only way into management: the leader also
 // calls it for each new cluster with `mode: manage`.
@@ -28,40 +42,13 @@ func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageReque
 	return d.Manage(ctx, r, doctor.Refusals(&report))
 }
 
-// TestHook runs a hook inside the service of the leader.
-func (s *Handlers) TestHook(ctx context.Context, cluster string, r api.HookTestRequest) (model.HookResult, error) {
-	d, err := s.Controller(cluster)
-	if err != nil {
-		return model.HookResult{}, err
-	}
-	return d.TestHook(ctx, r)
-}
-
-// Release returns a cluster to observe mode.
-func (s *Handlers) Release(ctx context.Context, cluster string, r api.ManageRequest) (api.ManageReply, error) {
-	d, err := s.Controller(cluster)
-	if err != nil {
-		return api.ManageReply{}, err
-	}
-	return d.Release(ctx, r)
-}
-
 // Snapshot returns all data on which a decision about the cluster depends.
-func (s *Handlers) Snapshot(cluster string) (model.Input, error) {
+func (s *Handlers) Snapshot(_ context.Context, cluster string) (model.Input, error) {
 	d, err := s.Controller(cluster)
 	if err != nil {
 		return model.Input{}, err
 	}
 	return d.WithLeaderState(d.InputOf(nil)), nil
-}
-
-// Trend returns the lag and the commit time of a cluster in the last hour.
-func (s *Handlers) Trend(cluster string) (api.Trend, error) {
-	d, err := s.Controller(cluster)
-	if err != nil {
-		return api.Trend{}, err
-	}
-	return d.Trend(), nil
 }
 
 // KV compares the data of a cluster in every store with the expected data. If submit is true, it
@@ -111,4 +98,13 @@ func (s *Handlers) SiteReport(_ context.Context, cluster string, q api.SiteQuest
 		return model.SiteReport{}, err
 	}
 	return ctl.SiteReport(q.HasNews)
+}
+
+// trend returns the lag and the commit time of a cluster in the last hour.
+func (s *Handlers) trend(_ context.Context, cluster string) (api.Trend, error) {
+	ctl, err := s.Controller(cluster)
+	if err != nil {
+		return api.Trend{}, err
+	}
+	return ctl.Trend(), nil
 }

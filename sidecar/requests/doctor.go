@@ -16,7 +16,7 @@ import (
 // ApplyFix applies the requested fixes that a new examination proposes too. So the API cannot be
 // used to send other statements. The leader changes servers, and each sidecar changes its own
 // proxy, in both cases after a quorum round.
-func (s *Handlers) ApplyFix(ctx context.Context, r api.FixRequest) (api.FixReply, error) {
+func (s *Handlers) ApplyFix(ctx context.Context, _ string, r api.FixRequest) (api.FixReply, error) {
 	t := s.Leading()
 	if t == nil {
 		return api.FixReply{}, s.FollowerError("apply the fixes")

@@ -11,14 +11,25 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
+func (s *Handlers) fleetRoutes() []server.Route {
+	return []server.Route{
+		server.Call(api.TransferLeadership, s.TransferLeadership),
+		server.Call(api.UpgradeFleet, s.Upgrade),
+		server.Call(api.ApplyFix, s.ApplyFix),
+		server.Action(api.SendTestEvent, s.TestWebhook),
+		server.Query(api.ReloadConfig, func(context.Context, string) (api.ReloadReply, error) { return s.ReloadFile() }),
+		{Endpoint: api.GetBackup.Endpoint, Handle: s.backup},
+	}
+}
+
 // TransferLeadership transfers the leadership at an operator's request. If the request names no
 // node, it chooses the most suitable one.
-func (s *Handlers) TransferLeadership(ctx context.Context, r api.LeaderRequest) (api.LeaderReply, error) {
+func (s *Handlers) TransferLeadership(ctx context.Context, _ string, r api.LeaderRequest) (api.LeaderReply, error) {
 	t := s.Leading()
 	if t == nil {
 		return api.LeaderReply{}, s.FollowerError("transfer leadership")
@@ -67,7 +78,7 @@ func (s *Handlers) awaitOtherLeader(ctx context.Context) string {
 }
 
 // Upgrade raises the format version of the fleet.
-func (s *Handlers) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.UpgradeReply, error) {
+func (s *Handlers) Upgrade(ctx context.Context, _ string, r api.UpgradeRequest) (api.UpgradeReply, error) {
 	t := s.Leading()
 	if t == nil {
 		return api.UpgradeReply{}, s.FollowerError("upgrade the fleet")
@@ -75,8 +86,8 @@ func (s *Handlers) Upgrade(ctx context.Context, r api.UpgradeRequest) (api.Upgra
 	return t.Upgrade(ctx, r)
 }
 
-// Backup returns the ledger of the leader.
-func (s *Handlers) Backup(ctx context.Context) (*ledger.State, error) {
+// backup returns the ledger of the leader.
+func (s *Handlers) backup(ctx context.Context, _ string, _ any) (any, error) {
 	if s.Leading() == nil || s.Ports.Consensus.Verify(ctx) != nil {
 		return nil, s.FollowerError("back up the ledger")
 	}
@@ -106,9 +117,6 @@ func (s *Handlers) Configure(ctx context.Context, r api.ConfigRequest) (api.Conf
 	}
 	return t.Configure(ctx, r)
 }
-
-// Reload reads this node's file again.
-func (s *Handlers) Reload() (api.ReloadReply, error) { return s.ReloadFile() }
 
 // TestWebhook sends a test event to a webhook.
 func (s *Handlers) TestWebhook(ctx context.Context, name string) error {

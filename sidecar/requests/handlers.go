@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/checkup"
 	"github.com/remora-ha/remora/sidecar/events"
+	"github.com/remora-ha/remora/sidecar/leader"
 	"github.com/remora-ha/remora/sidecar/member"
 )
 
@@ -52,4 +54,21 @@ func (s *Handlers) submit(ctx context.Context, cluster string, cmd ledger.Comman
 			cluster, d.LastExamination().Decision.Message)
 	}
 	return s.commit(ctx, "update cluster "+cluster, cmd)
+}
+
+// Routes implements [server.Node].
+func (s *Handlers) Routes() []server.Route {
+	return slices.Concat(s.fleetRoutes(), s.nodeRoutes(), s.clusterRoutes(), s.serverRoutes(), s.recoveryRoutes(), s.pauseRoutes())
+}
+
+// onController makes a method of a cluster's controller the handler of a request.
+func onController[In, Out any](s *Handlers,
+	method func(*leader.Controller, context.Context, In) (Out, error)) func(context.Context, string, In) (Out, error) {
+	return func(ctx context.Context, cluster string, r In) (reply Out, err error) {
+		ctl, err := s.Controller(cluster)
+		if err != nil {
+			return reply, err
+		}
+		return method(ctl, ctx, r)
+	}
 }

@@ -3,13 +3,24 @@ package requests
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
+	"github.com/remora-ha/remora/sidecar/status"
 )
+
+func (s *Handlers) nodeRoutes() []server.Route {
+	return []server.Route{
+		server.Query(api.ListNodes, s.nodes),
+		server.Command(api.DrainNode, s.DrainNode),
+		server.Command(api.RemoveNode, s.RemoveNode),
+		server.Action(api.ConfirmFenced, s.ConfirmFenced),
+	}
+}
 
 // termAndNode returns the current term and a node of its fleet.
 func (s *Handlers) termAndNode(what, name string) (*leader.Term, ledger.Node, error) {
@@ -66,4 +77,20 @@ func (s *Handlers) ConfirmFenced(ctx context.Context, name string) error {
 		Details: map[string]string{"node": name}})
 	t.Evidence.Changed.Notify()
 	return nil
+}
+
+// nodes lists all voters and agents.
+func (s *Handlers) nodes(context.Context, string) (api.NodeList, error) {
+	t, state := s.Leading(), s.Ports.Consensus.State()
+	if t == nil {
+		return api.NodeList{}, s.FollowerError("list the nodes")
+	}
+	list := api.NodeList{Fleet: state.Fleet, Tolerance: t.Tolerance()}
+	for _, n := range slices.Concat(state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent),
+		state.NodesWith(ledger.Agent)) {
+		ns, proxies := t.DescribeNode(&n)
+		status.DescribeProxies(&ns, proxies)
+		list.Nodes = append(list.Nodes, ns)
+	}
+	return list, nil
 }

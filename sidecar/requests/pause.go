@@ -7,9 +7,19 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
+
+func (s *Handlers) pauseRoutes() []server.Route {
+	return []server.Route{
+		server.Call(api.PauseFleet, s.Pause),
+		server.Call(api.PauseCluster, s.Pause),
+		server.Command(api.ResumeFleet, s.Resume),
+		server.Command(api.ResumeCluster, s.Resume),
+	}
+}
 
 // settlePause is how long a pause waits for decisions that were made before it. A recovery that
 // starts because of one is reported.

@@ -7,8 +7,16 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/raft/ledger"
 )
+
+func (s *Handlers) recoveryRoutes() []server.Route {
+	return []server.Route{
+		server.Call(api.CancelRecovery, s.Cancel),
+		server.Command(api.Acknowledge, s.Acknowledge),
+	}
+}
 
 // Recover starts a switchover or a forced failover.
 func (s *Handlers) Recover(ctx context.Context, cluster string, r api.RecoveryRequest) (api.RecoveryReply, error) {
@@ -37,15 +45,6 @@ func (s *Handlers) Cancel(ctx context.Context, cluster string, r api.CancelReque
 	}
 	r.By = cmp.Or(r.By, "an operator")
 	return d.Cancel(ctx, r)
-}
-
-// SetWritable makes the read-only primary of a cluster writable.
-func (s *Handlers) SetWritable(ctx context.Context, cluster string, r api.WritableRequest) (api.WritableReply, error) {
-	d, err := s.Controller(cluster)
-	if err != nil {
-		return api.WritableReply{}, err
-	}
-	return d.SetWritable(ctx, r)
 }
 
 // Acknowledge ends the anti-flap period after a recovery.

@@ -39,15 +39,6 @@ func (s *Handlers) Trust(ctx context.Context, r api.TrustRequest) error {
 	return s.commit(ctx, "trust the servers", ledger.Command{By: r.By, Trust: &ledger.Trust{Servers: r.Servers}})
 }
 
-// Distrust removes a trusted server, or one of its keys.
-func (s *Handlers) Distrust(ctx context.Context, r api.DistrustRequest) error {
-	if r.Server == "" {
-		return fmt.Errorf("%w: the request must specify a server (host:port)", api.ErrBadInput)
-	}
-	return s.commit(ctx, "end the trust in "+string(r.Server),
-		ledger.Command{By: r.By, Distrust: &ledger.Distrust{Server: r.Server, Fingerprint: r.Fingerprint}})
-}
-
 // checkKeys makes sure that the audit log names the keys that are really trusted.
 func checkKeys(servers []policy.TrustedServer) error {
 	for _, server := range servers {

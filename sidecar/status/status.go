@@ -62,7 +62,7 @@ func (s *Reporter) Status() api.Status {
 		case t != nil:
 			var proxies map[string]topology.Proxy
 			ns, proxies = t.DescribeNode(n)
-			describeProxies(&ns, proxies)
+			DescribeProxies(&ns, proxies)
 		case n.Name == s.Settings.Node:
 			s.describeSelf(&ns, stats.Leader)
 		}
@@ -137,10 +137,11 @@ func (s *Reporter) describeSelf(ns *api.NodeStatus, leader string) {
 	ns.Problems, ns.Notices = s.Troubles(), s.Notices()
 	left := topology.Duration(max(0, s.Lease.Left()).Round(time.Millisecond))
 	ns.Lease, ns.Leased = &left, left > 0
-	describeProxies(ns, s.Local.States.All())
+	DescribeProxies(ns, s.Local.States.All())
 }
 
-func describeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
+// DescribeProxies adds the state of its proxy, by cluster, to the status of a node.
+func DescribeProxies(ns *api.NodeStatus, proxies map[string]topology.Proxy) {
 	for _, cluster := range slices.Sorted(maps.Keys(proxies)) {
 		p := proxies[cluster]
 		if ns.AppliedEpochs == nil {
@@ -251,20 +252,4 @@ func (s *Reporter) dataCenterOf(cluster string, a topology.Addr) string {
 func running(list []model.Downtime, now time.Time) []model.Downtime {
 	return slices.DeleteFunc(append([]model.Downtime{}, list...),
 		func(d model.Downtime) bool { return !d.Lasts(now) })
-}
-
-// Nodes lists all voters and agents.
-func (s *Reporter) Nodes() (api.NodeList, error) {
-	t, state := s.Leading(), s.Ports.Consensus.State()
-	if t == nil {
-		return api.NodeList{}, s.FollowerError("list the nodes")
-	}
-	list := api.NodeList{Fleet: state.Fleet, Tolerance: t.Tolerance()}
-	for _, n := range slices.Concat(state.NodesWith(ledger.Voter, ledger.Joining, ledger.Absent),
-		state.NodesWith(ledger.Agent)) {
-		ns, proxies := t.DescribeNode(&n)
-		describeProxies(&ns, proxies)
-		list.Nodes = append(list.Nodes, ns)
-	}
-	return list, nil
 }

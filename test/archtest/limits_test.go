@@ -66,7 +66,7 @@ var limitsInCode = map[string]limitInCode{
 	"a file with a secret":        constantIn("sidecar/config/limits.go", "MaxSecretSize"),
 	"a file with certificates":    constantIn("internal/pemfile/pemfile.go", "MaxSize"),
 	"a template":                  constantIn("templates/embed.go", "MaxSize"),
-	"a snapshot":                  constantIn("cli/analyze.go", "maxSnapshotSize"),
+	"a snapshot":                  constantIn("cli/cluster_snapshot.go", "maxSnapshotSize"),
 	"a file for `config":          constantIn("cli/importer/parse.go", "MaxFileSize"),
 	"the items of one":            constantIn("cli/importer/parse.go", "maxListItems"),
 	"a backup":                    constantIn("api/members.go", "MaxBackupMiB"),

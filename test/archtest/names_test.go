@@ -38,7 +38,7 @@ func TestAJSONFieldHasTheNameOfItsGoField(t *testing.T) {
 }
 
 // folders are the top-level folders of the product. Each may import only those after it.
-var folders = strings.Fields("cmd cli sidecar web httpapi raft templates kv proxysql mysql doctor api failover internal")
+var folders = strings.Fields("tools cmd cli sidecar web httpapi raft templates kv proxysql mysql doctor api failover internal")
 
 func TestImportsBetweenFoldersPointOneWay(t *testing.T) {
 	rank := func(pkg string) int { return slices.Index(folders, strings.Split(pkg, "/")[0]) }

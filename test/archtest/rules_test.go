@@ -174,19 +174,47 @@ var rules = []rule{
 	},
 
 	// The sidecar and the CLI.
-	{
-		pkg: "sidecar",
-		imports: model + "sidecar/leader/history sidecar/leader/runner sidecar/leader/survey " +
-			"api api/diagnostics api/event failover/explain/diagnosis failover/assess failover/kind " +
-			"failover/replication/promotion sidecar/preflight sidecar/rescue " +
-			"httpapi/access internal/async internal/atomicfile raft/consensus internal/dial internal/process " +
-			"doctor internal/hooks internal/host kv/consul raft/ledger " +
-			"kv/zookeeper internal/metric mysql mysql/probe mysql/session httpapi/peer httpapi/server proxysql sidecar/config " +
-			"sidecar/events sidecar/reporting sidecar/leader sidecar/lease sidecar/monitor " +
-			"sidecar/proxy sidecar/publish templates web github.com/prometheus/client_golang " +
-			"github.com/prometheus/client_model",
-		tests: "failover/replication/decision internal/process test/fake test/lab github.com/go-sql-driver/mysql",
-	},
+	{pkg: "sidecar",
+		imports: model + "api github.com/prometheus/client_golang github.com/prometheus/client_model httpapi/access httpapi/peer " +
+			"httpapi/server internal/async internal/atomicfile internal/dial internal/hooks internal/host " +
+			"internal/metric kv/consul kv/zookeeper mysql mysql/probe mysql/session proxysql raft/consensus " +
+			"raft/ledger sidecar/checkup sidecar/config sidecar/disk sidecar/events sidecar/external sidecar/greeter " +
+			"sidecar/leader sidecar/leader/history sidecar/leader/survey sidecar/lease sidecar/member sidecar/monitor " +
+			"sidecar/preflight sidecar/proxy sidecar/publish sidecar/reporting sidecar/requests sidecar/router " +
+			"sidecar/sites sidecar/status templates web",
+		tests: "api/diagnostics doctor failover/assess failover/replication/decision github.com/go-sql-driver/mysql " +
+			"internal/process sidecar/leader/runner test/fake test/lab"},
+	{pkg: "sidecar/requests",
+		imports: model + "api api/diagnostics api/event doctor httpapi/peer httpapi/server internal/async mysql mysql/session " +
+			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/rescue " +
+			"sidecar/status"},
+	{pkg: "sidecar/member",
+		imports: model + "api internal/async raft/consensus raft/ledger sidecar/config sidecar/external sidecar/greeter " +
+			"sidecar/leader sidecar/monitor sidecar/router"},
+	{pkg: "sidecar/external",
+		imports: model + "doctor httpapi/access httpapi/peer mysql/session raft/consensus sidecar/disk sidecar/leader sidecar/lease " +
+			"sidecar/monitor sidecar/proxy sidecar/publish"},
+	{pkg: "sidecar/disk",
+		imports: "internal/async internal/atomicfile internal/host raft/consensus sidecar/proxy"},
+	{pkg: "sidecar/router",
+		imports: model + "httpapi/peer internal/async raft/ledger sidecar/config sidecar/disk sidecar/external sidecar/lease " +
+			"sidecar/proxy"},
+	{pkg: "sidecar/greeter",
+		imports: model + "api httpapi/access httpapi/peer internal/async raft/consensus raft/ledger sidecar/config sidecar/external " +
+			"sidecar/leader"},
+	{pkg: "sidecar/sites",
+		imports: model + "api httpapi/access raft/ledger sidecar/config"},
+	{pkg: "sidecar/status",
+		imports: model + "api failover/assess failover/explain/diagnosis httpapi/server internal/async raft/consensus raft/ledger " +
+			"sidecar/leader sidecar/member"},
+	{pkg: "sidecar/checkup",
+		imports: model + "api api/diagnostics doctor httpapi/peer internal/async internal/process mysql/session raft/consensus " +
+			"raft/ledger sidecar/config sidecar/disk sidecar/external sidecar/leader sidecar/member sidecar/monitor " +
+			"sidecar/preflight"},
+	{pkg: "sidecar/offline",
+		imports: model + "api api/diagnostics doctor failover/assess failover/explain/diagnosis failover/kind internal/async " +
+			"internal/host mysql mysql/probe mysql/session proxysql raft/consensus raft/ledger sidecar/checkup " +
+			"sidecar/config sidecar/greeter sidecar/leader sidecar/lease sidecar/member sidecar/proxy sidecar/status"},
 	{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
@@ -286,9 +314,9 @@ var rules = []rule{
 		imports: model + "internal/envfile internal/pemfile internal/textfile " +
 			"api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/kind failover/replication/promotion internal/atomicfile cli/importer raft/ledger cli/setup cli/tables " +
-			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config " +
+			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config sidecar/offline " +
 			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
-		tests: "httpapi/peer httpapi/server",
+		tests: "httpapi/peer httpapi/server sidecar/status",
 	},
 	{pkg: "cmd/remora", imports: "cli"},
 
@@ -304,9 +332,9 @@ var rules = []rule{
 	{pkg: "test/archtest", tests: model},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"sidecar/config"},
-	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/monitor test/fake"},
+	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/external sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
-	{pkg: "test/cmd/suites", imports: "test/lab"},
+	{pkg: "test/cmd/suites", imports: "test/lab gotest.tools/gotestsum"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},
 	{pkg: "test/judge", imports: model + "api"},
 	{pkg: "test/endpoints", imports: "test/standin/wire"},
@@ -337,14 +365,14 @@ var rules = []rule{
 		"failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
 		"failover/routing pgregory.net/rapid"},
 	{
-		pkg: "test/schemas",
+		pkg: "tools/generate",
 		imports: model + "api api/diagnostics failover/explain/diagnosis failover/kind failover/replication/promotion cli " +
 			"doctor " +
 			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},
-	{pkg: "test/schemas/cmd/manuals", imports: "cli github.com/spf13/cobra"},
-	{pkg: "test/schemas/cmd/schemas", imports: "test/schemas"},
+	{pkg: "tools/generate/cmd/manuals", imports: "cli github.com/spf13/cobra"},
+	{pkg: "tools/generate/cmd/generate", imports: "tools/generate"},
 	{
 		pkg:     "test/standin",
 		imports: "test/standin/wire modernc.org/sqlite",
@@ -352,17 +380,17 @@ var rules = []rule{
 	},
 	{pkg: "test/standin/cmd/standin", imports: "test/standin"},
 	{pkg: "test/standin/wire"},
-	{pkg: "test/stored", tests: model + "api mysql/binlog raft/consensus raft/ledger sidecar sidecar/config " +
+	{pkg: "test/stored", tests: model + "api mysql/binlog raft/consensus raft/ledger sidecar/config sidecar/offline " +
 		"sidecar/proxy test/fakeserver golang.org/x/tools"},
 	{pkg: "test/stored/cmd/freeze", imports: model + "api test/fleet test/lab"},
 	{pkg: "test/suite"},
 	{pkg: "test/workload"},
 	{pkg: "test/walker", imports: model + "sidecar/leader/runner " +
-		"raft/ledger sidecar sidecar/config sidecar/leader"},
+		"raft/ledger sidecar sidecar/config sidecar/external sidecar/leader"},
 	{
 		pkg: "test/world",
 		imports: model + "api raft/consensus internal/hooks raft/ledger httpapi/peer proxysql sidecar " +
-			"mysql sidecar/config test/judge " +
+			"mysql sidecar/config sidecar/external test/judge " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},

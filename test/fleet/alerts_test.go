@@ -47,11 +47,11 @@ func startPrometheus(t *testing.T, ctx context.Context, f *fleet.Fleet) *alerts 
 		must(t, err)
 		return string(text)
 	}
-	admin, err := f.Client(0).CreateToken(ctx, api.TokenRequest{Name: "admin", Role: "admin"})
+	admin, err := api.CreateToken.Send(ctx, f.Client(0), api.TokenRequest{Name: "admin", Role: "admin"})
 	must(t, err)
 	user, err := f.User(0, admin.Token)
 	must(t, err)
-	token, err := user.CreateToken(ctx, api.TokenRequest{Name: "prometheus", Role: "read"})
+	token, err := api.CreateToken.Send(ctx, user, api.TokenRequest{Name: "prometheus", Role: "read"})
 	must(t, err)
 	config := strings.NewReplacer(
 		"/etc/prometheus/remora.token", file("token", token.Token),

@@ -105,7 +105,7 @@ func speaks(t *testing.T, ctx context.Context, f *fleet.Fleet, i int, files acce
 	eventually(t, ctx, fmt.Sprintf("node%d to accept %s: %v", i+1, files.Cert, want), func() (bool, string) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		_, err := client.Status(ctx)
+		_, err := api.GetStatus.Send(ctx, client)
 		return (err == nil) == want, fmt.Sprint(err)
 	})
 }

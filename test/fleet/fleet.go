@@ -482,7 +482,7 @@ func (f *Fleet) Status(ctx context.Context) (api.Status, error) {
 		}
 		bounded, cancel := context.WithTimeout(ctx, f.LeaseTTL()/2)
 		var s api.Status
-		s, err = c.Status(bounded)
+		s, err = api.GetStatus.Send(bounded, c)
 		cancel()
 		if err == nil && s.Leader != "" {
 			return s, nil

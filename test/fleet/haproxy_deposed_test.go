@@ -10,6 +10,8 @@ import (
 
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
+
+	"github.com/remora-ha/remora/api"
 )
 
 // TestADeposedLeaderCannotOverwrite freezes the leader before the new route of a failover, and
@@ -68,7 +70,7 @@ func deposed(t *testing.T, ctx context.Context, w *walker, watch *kvWatch, under
 
 	client := f.Client(slices.Index(f.Sidecars, old))
 	eventually(t, ctx, old.Name+" to know that it is not the leader", func() (bool, string) {
-		s, err := client.Status(ctx)
+		s, err := api.GetStatus.Send(ctx, client)
 		if err != nil {
 			return false, err.Error()
 		}

@@ -87,7 +87,7 @@ func TestNothingLeaksByDefault(t *testing.T) {
 // answersFor returns what a new token gets on each route of the role read, by path.
 func answersFor(t *testing.T, ctx context.Context, f *fleet.Fleet, role string, rec model.Recovery) map[string]string {
 	t.Helper()
-	token, err := f.Client(0).CreateToken(ctx, api.TokenRequest{Name: role, Role: role})
+	token, err := api.CreateToken.Send(ctx, f.Client(0), api.TokenRequest{Name: role, Role: role})
 	must(t, err)
 	user, err := f.User(0, token.Token)
 	must(t, err)

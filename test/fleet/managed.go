@@ -26,7 +26,7 @@ func (f *Fleet) Managed(ctx context.Context) error {
 		}
 		for _, c := range s.Clusters {
 			if slices.ContainsFunc(c.Findings, func(x model.Finding) bool { return x.Code == "ManageRefused" }) {
-				_, err = f.clients[0].Manage(ctx, c.Name, api.ManageRequest{Force: true})
+				_, err = api.ManageCluster.Send(ctx, f.clients[0], api.ManageRequest{Force: true}, c.Name)
 			}
 			if c.Epoch == 0 || c.Observed {
 				return false, fmt.Sprint(c.Message, "; ", err)

@@ -85,7 +85,7 @@ func (f *Fleet) prepareAgents(ctx context.Context, tokenFile, caFile string) err
 	if err != nil {
 		return err
 	}
-	token, err := f.clients[0].CreateToken(ctx, api.TokenRequest{Name: "agents", Role: string(access.Agent)})
+	token, err := api.CreateToken.Send(ctx, f.clients[0], api.TokenRequest{Name: "agents", Role: string(access.Agent)})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 	"github.com/remora-ha/remora/test/suite"
+
+	"github.com/remora-ha/remora/api"
 )
 
 // changing is a fleet whose members and configuration change under load.
@@ -370,7 +372,7 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "data")
 	must(t, errors.Join(os.CopyFS(copied, os.DirFS(f.DataDir(2))), f.Sidecars[2].Start(ctx), f.AwaitVote(ctx, 2)))
 	eventually(t, ctx, "node3 to hear from the leader", func() (bool, string) {
-		s, err := f.Client(2).Status(ctx)
+		s, err := api.GetStatus.Send(ctx, f.Client(2))
 		return err == nil && s.Leader != "", fmt.Sprint(err)
 	})
 	text, err := os.ReadFile(f.Sidecars[2].ConfigFile())

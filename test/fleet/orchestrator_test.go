@@ -39,7 +39,7 @@ func orchestratorAPI(t *testing.T, ctx context.Context, f *fleet.Fleet) *oldAPI 
 	t.Helper()
 	_, err := f.Leader(ctx)
 	must(t, err)
-	token, err := f.Client(0).CreateToken(ctx, api.TokenRequest{Name: "scripts", Role: "admin"})
+	token, err := api.CreateToken.Send(ctx, f.Client(0), api.TokenRequest{Name: "scripts", Role: "admin"})
 	must(t, err)
 	_, err = f.User(0, token.Token) // writes the CA
 	must(t, err)

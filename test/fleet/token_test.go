@@ -20,18 +20,18 @@ func tokensOnEveryNode(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab
 		must(t, err)
 		return c
 	}
-	admin, err := f.Client(1).CreateToken(ctx, api.TokenRequest{Name: "first", Role: "admin"})
+	admin, err := api.CreateToken.Send(ctx, f.Client(1), api.TokenRequest{Name: "first", Role: "admin"})
 	must(t, err)
-	oncall, err := user(0, admin.Token).CreateToken(ctx, api.TokenRequest{Name: "oncall", Role: "operate"})
+	oncall, err := api.CreateToken.Send(ctx, user(0, admin.Token), api.TokenRequest{Name: "oncall", Role: "operate"})
 	must(t, err)
 	for i := range f.APIs {
-		if _, err := user(i, oncall.Token).Topology(ctx, fleet.Cluster); err != nil {
+		if _, err := api.GetTopology.Send(ctx, user(i, oncall.Token), fleet.Cluster); err != nil {
 			t.Errorf("with the new token: %v", err)
 		}
-		if _, err := user(i, "").Status(ctx); !errors.Is(err, api.ErrUnauthorized) {
+		if _, err := api.GetStatus.Send(ctx, user(i, "")); !errors.Is(err, api.ErrUnauthorized) {
 			t.Errorf("without a token: %v", err)
 		}
-		if _, err := user(i, oncall.Token).Tokens(ctx); !errors.Is(err, api.ErrForbidden) {
+		if _, err := api.ListTokens.Send(ctx, user(i, oncall.Token)); !errors.Is(err, api.ErrForbidden) {
 			t.Errorf("with a role that does not permit it: %v", err)
 		}
 	}
@@ -51,11 +51,11 @@ func tokensOnEveryNode(t *testing.T, ctx context.Context, f *fleet.Fleet, _ *lab
 		t.Errorf("it was asked for by %q and is %s: %s%s", r.Intent.By, r.Outcome, r.Intent.Reason, r.Error)
 	}
 
-	if err := user(1, admin.Token).RevokeToken(ctx, "oncall"); err != nil {
+	if err := api.RevokeToken.Send(ctx, user(1, admin.Token), "oncall"); err != nil {
 		t.Fatal(err)
 	}
 	for i := range f.APIs {
-		if _, err := user(i, oncall.Token).Status(ctx); !errors.Is(err, api.ErrUnauthorized) {
+		if _, err := api.GetStatus.Send(ctx, user(i, oncall.Token)); !errors.Is(err, api.ErrUnauthorized) {
 			t.Errorf("with the revoked token: %v", err)
 		}
 	}

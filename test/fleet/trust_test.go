@@ -58,7 +58,7 @@ func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 	run(add+" --fingerprint 00").want(t, 3, "nothing was changed")
 	leader, err := f.User(0, "")
 	must(t, err)
-	if err := leader.Trust(ctx, api.TrustRequest{}); !errors.Is(err, api.ErrUnauthorized) {
+	if err := api.TrustServers.Send(ctx, leader, api.TrustRequest{}); !errors.Is(err, api.ErrUnauthorized) {
 		t.Errorf("without the secret: %v", err)
 	}
 	token := filepath.Join(t.TempDir(), "token")

@@ -192,7 +192,7 @@ func (u *upgrade) rejoinWithOwnRow(node int, old *lab.Server) {
 	must(t, old.Exec(u.ctx, "INSERT INTO lab.writes "+row))
 	u.remora(node, "resume", fleet.Cluster).want(t, 0)
 	eventually(t, u.ctx, "the saved row", func() (bool, string) {
-		files, err := u.f.Client(node).RescuedFiles(u.ctx)
+		files, err := api.ListRescued.Send(u.ctx, u.f.Client(node))
 		if err != nil || len(files) == 0 {
 			return false, fmt.Sprint(files, err)
 		}
@@ -208,12 +208,12 @@ func (u *upgrade) rejoinWithOwnRow(node int, old *lab.Server) {
 func (u *upgrade) awaitSnapshots() {
 	const snapshotThreshold = 1024
 	client := u.f.Client(u.leader())
-	status, err := client.Status(u.ctx)
+	status, err := api.GetStatus.Send(u.ctx, client)
 	must(u.t, err)
 	renewal := api.PropertiesRequest{Server: topology.Addr(u.f.DB.Servers[0].Addr), Promotion: "neutral",
 		For: topology.Duration(time.Hour)}
 	for range snapshotThreshold {
-		must(u.t, client.SetProperties(u.ctx, fleet.Cluster, renewal))
+		must(u.t, api.SetProperties.Send(u.ctx, client, renewal, fleet.Cluster))
 	}
 	ctx, cancel := context.WithTimeout(u.ctx, 3*time.Minute) // Raft looks every 30 to 60 s
 	defer cancel()

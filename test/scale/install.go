@@ -226,7 +226,7 @@ func (in *install) awaitRoutes(ctx context.Context) error {
 	err := lab.Eventually(ctx, "every cluster is routed", pause, func() (bool, string) {
 		bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
 		defer cancel()
-		f, err := in.clients[0].Fleet(bounded)
+		f, err := api.GetFleet.Send(bounded, in.clients[0])
 		if err != nil {
 			return false, err.Error()
 		}
@@ -264,7 +264,8 @@ func (in *install) manage(ctx context.Context, clusters []api.ClusterRow) {
 			slots <- struct{}{}
 			managing.Go(func() {
 				defer func() { <-slots }()
-				_, _ = in.clients[0].Manage(ctx, c.Name, api.ManageRequest{Force: true}) // the next overview shows the result
+				// the next overview shows the result
+				_, _ = api.ManageCluster.Send(ctx, in.clients[0], api.ManageRequest{Force: true}, c.Name)
 			})
 		}
 	}
@@ -274,7 +275,7 @@ func (in *install) manage(ctx context.Context, clusters []api.ClusterRow) {
 func (in *install) status(ctx context.Context) (s api.Status, leader int, err error) {
 	for _, c := range in.clients {
 		bounded, cancel := context.WithTimeout(ctx, 20*time.Second)
-		s, err = c.Status(bounded)
+		s, err = api.GetStatus.Send(bounded, c)
 		cancel()
 		if err != nil {
 			continue

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/test/lab"
+
+	"github.com/remora-ha/remora/api"
 )
 
 const (
@@ -65,7 +67,7 @@ func StallAll(ctx context.Context, l *lab.Lab, opts Options) (r *Report, err err
 func (in *install) disturbed(ctx context.Context, leader int) (n int) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	f, err := in.clients[leader].Fleet(ctx)
+	f, err := api.GetFleet.Send(ctx, in.clients[leader])
 	if err != nil {
 		return in.opts.Clusters
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/endpoints"
 	"github.com/remora-ha/remora/test/lab"
+
+	"github.com/remora-ha/remora/api"
 )
 
 // settling is the wait after the start, because the start costs more than normal operation.
@@ -172,7 +174,7 @@ func (in *install) death(ctx context.Context, leader int, cluster string,
 	defer cancel()
 	var took time.Duration
 	err := lab.Eventually(bounded, "the death of "+dead.Addr+" is found", 10*time.Millisecond, func() (bool, string) {
-		c, err := in.clients[leader].Snapshot(bounded, cluster)
+		c, err := api.GetSnapshot.Send(bounded, in.clients[leader], cluster)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -216,7 +218,7 @@ func (in *install) restart(ctx context.Context, r *Report) error {
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	err = lab.Eventually(bounded, p.Name+" has the ledger again", 20*time.Millisecond, func() (bool, string) {
-		local, err := in.clients[i].Status(bounded)
+		local, err := api.GetStatus.Send(bounded, in.clients[i])
 		if err != nil {
 			return false, err.Error()
 		}

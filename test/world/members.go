@@ -146,7 +146,7 @@ func (w *World) remove(x *node) {
 			return nil
 		}
 		if s.Name() == x.name {
-			_, _ = s.TransferLeadership(ctx, api.LeaderRequest{})
+			_, _ = s.TransferLeadership(ctx, "", api.LeaderRequest{})
 		}
 		return s.RemoveNode(ctx, x.name, api.RemoveRequest{})
 	})

@@ -105,6 +105,10 @@ func TestAFailoverContinuesIfTheOldPrimaryFailsItsTestWrite(t *testing.T) {
 func TestCommandsAnswerAtOnceDuringARecovery(t *testing.T) {
 	duringSlowFailover(t, func(t *testing.T, w *World, a *server) {
 		s, ctx := w.leaderProcess().sidecar, context.Background()
+		ctl, err := s.Controller(Cluster)
+		if err != nil {
+			t.Fatal(err)
+		}
 		errOf := func(_ any, err error) error { return err }
 		ask := func(r model.Request) func() error {
 			r.ID = "r"
@@ -113,12 +117,12 @@ func TestCommandsAnswerAtOnceDuringARecovery(t *testing.T) {
 		for name, send := range map[string]func() error{
 			"switchover":   ask(model.Request{Kind: model.KindSwitchover}),
 			"failover":     ask(model.Request{Kind: model.KindFailover, Force: true, To: a.addr}),
-			"set-writable": func() error { return errOf(s.SetWritable(ctx, Cluster, api.WritableRequest{})) },
+			"set-writable": func() error { return errOf(ctl.SetWritable(ctx, api.WritableRequest{})) },
 			"rejoin": func() error {
 				return errOf(s.BeginOperation(ctx, Cluster, api.OperationRequest{ID: "r",
 					Order: model.Order{Kind: model.RejoinServer, Server: "b:3306"}}))
 			},
-			"release": func() error { return errOf(s.Release(ctx, Cluster, api.ManageRequest{})) },
+			"release": func() error { return errOf(ctl.Release(ctx, api.ManageRequest{})) },
 		} {
 			began := time.Now()
 			no, _ := errors.AsType[*api.RefusedError](send())

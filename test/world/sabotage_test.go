@@ -219,11 +219,11 @@ var sabotages = []sabotage{
 		{"raft/ledger/route.go", "if c.Observed { // no proxy", "if SABOTAGED || c.Observed { // no proxy"},
 	}},
 	{"members: start a fleet although a listed node is silent", "invariant 14", 1492, []edit{
-		never("sidecar/greeter.go", "len(silent) > 0"),
+		never("sidecar/greeter/greeter.go", "len(silent) > 0"),
 	}},
 	{"members: do not wait for a proxy that is still draining", twoWriters, 90, []edit{
 		prefix("raft/ledger/node.go", "!(SABOTAGED && n.Phase != \"\") && ", "n.Phase != Drained && n.Serves(cluster)"),
-		skip("sidecar/router.go", "r.closedFor.Store(asked)"),
+		skip("sidecar/router/router.go", "r.closedFor.Store(asked)"),
 	}},
 	{"members: do not wait for an agent", twoWriters, 197, []edit{
 		prefix("raft/ledger/node.go", "!(SABOTAGED && n.Role == Agent) && ", "!s.Specs.lacksHostgroups(cluster)"),

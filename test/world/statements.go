@@ -450,7 +450,11 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 }
 
 func setWritable(ctx context.Context, p *process, a advice.Action, _ string) error {
-	_, err := p.sidecar.SetWritable(ctx, Cluster, api.WritableRequest{AllowDataLoss: a.Kind == advice.ForceWritable})
+	ctl, err := p.sidecar.Controller(Cluster)
+	if err != nil {
+		return err
+	}
+	_, err = ctl.SetWritable(ctx, api.WritableRequest{AllowDataLoss: a.Kind == advice.ForceWritable})
 	return err
 }
 

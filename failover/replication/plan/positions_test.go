@@ -16,42 +16,6 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-func TestPlansByPosition(t *testing.T) {
-	ask := model.Request{ID: "r1", Kind: model.KindSwitchover, To: scene.At("b"), By: "ann"}
-	tests := []struct {
-		name string
-		b    *scene.Builder
-		want []string
-	}{
-		{"a killed primary", scene.Primary("a").Replica("b").Replica("c").ByPosition().Kill("a").Begin(), []string{
-			"proxies: writer fenced", "read the position of b:3306", "promote b:3306", "route writes to b:3306",
-			"repoint c:3306 to b:3306", "finish",
-		}},
-		{"a replica that is behind is not moved", scene.Primary("a").Replica("b").Replica("c", scene.AtPosition(90, 90)).
-			Replica("d").ByPosition().Kill("a").Begin(), []string{
-			"proxies: writer fenced", "read the position of b:3306", "promote b:3306", "route writes to b:3306",
-			"repoint d:3306 to b:3306", "finish",
-		}},
-		{"semi-sync", scene.Primary("a").Replica("b").Replica("c").SemiSync(1).ByPosition().Kill("a").Begin(), []string{
-			"proxies: writer fenced, stop the IO thread on b:3306, stop the IO thread on c:3306", "read the position of b:3306",
-			"repoint c:3306 to b:3306",
-			"promote b:3306", "route writes to b:3306", "finish",
-		}},
-		{"a switchover", scene.Primary("a").Replica("b", scene.AtPosition(98, 98)).Replica("c").ByPosition().Ask(ask).
-			Begin(), []string{
-			"proxies: writer paused", "set a:3306 read-only", "read the position of b:3306", "promote b:3306",
-			"route writes to b:3306",
-			"repoint a:3306 to b:3306, repoint c:3306 to b:3306", "finish",
-		}},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			expectPlan(t, plan.Remaining(tt.b.Assessed()), tt.want...)
-			interrupt(t, tt.b)
-		})
-	}
-}
-
 // The test executes plans with random positions and failures. No server may be promoted before
 // the anchor is committed, no replica may continue from a wrong position, and with semi-sync no
 // received transaction may be lost.

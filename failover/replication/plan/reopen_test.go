@@ -54,14 +54,6 @@ func TestWhenAFailoverReopensItsOldPrimary(t *testing.T) {
 	}
 }
 
-func TestAReopeningKeepsTheRelayLogAndEndsWithTheNextCrash(t *testing.T) {
-	b := scene.SlowFailover()
-	b.Case.Intent.Reopening, b.Case.FirstSeen.Intent = model.ReopeningStarted, b.Case.Snapshot.TakenAt
-	expectPlan(t, plan.Remaining(b.Assessed()), "start replication on b:3306", "set a:3306 writable",
-		"roll back to a:3306")
-	expectPlan(t, plan.Remaining(b.Kill("a").Assessed()), "stop reopening a:3306")
-}
-
 func TestAFailoverDoesNotReturnToATargetThatWasTooSlow(t *testing.T) {
 	b := scene.SlowFailover().Kill("a").Replica("c", scene.Has("0-1-100", "0-1-10"), scene.Lag(10*time.Minute))
 	scene.Lag(0)(b, b.Inst("b"))

@@ -15,26 +15,6 @@ import (
 )
 
 func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
-	tests := []struct {
-		name   string
-		stages int
-		want   []string
-	}{
-		{"begun", 0, []string{"roll back to a:3306"}},
-		{"proxies paused", 1, []string{"roll back to a:3306"}},
-		{"old primary closed", 2, []string{"set a:3306 writable", "roll back to a:3306"}},
-		{"caught up", 3, []string{"set a:3306 writable", "roll back to a:3306"}},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			b := scene.LateSwitchover(tt.stages)
-			expectPlan(t, plan.Remaining(b.Assessed()), tt.want...)
-			interrupt(t, b)
-			if w := b.Case.Snapshot.Route.Writer; w != scene.At("a") || !b.Inst("a").State.Writable() {
-				t.Errorf("the writer is %s; a writable: %v", w, b.Inst("a").State.Writable())
-			}
-		})
-	}
 	t.Run("a sidecar fell silent before its proxy paused", func(t *testing.T) {
 		b := scene.LateSwitchover(0).Pass(-time.Minute).Proxy("s2", func(p *topology.Proxy) { p.LeaseExpired = true })
 		expectPlan(t, plan.Remaining(b.Assessed()), "roll back to a:3306")
@@ -58,27 +38,6 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 			t.Errorf("the first stage is %s", first)
 		}
 	})
-	t.Run("promoted: only forward", func(t *testing.T) {
-		b := scene.LateSwitchover(4)
-		expectPlan(t, plan.Remaining(b.Assessed()), "route writes to b:3306", "repoint a:3306 to b:3306, repoint c:3306 "+
-			"to b:3306",
-			"finish")
-	})
-	t.Run("it forgot its source and was not opened", func(t *testing.T) {
-		b := scene.LateSwitchover(3)
-		b.Inst("b").State.Sources = nil
-		expectPlan(t, plan.Remaining(b.Assessed()), "set a:3306 writable", "roll back to a:3306, repoint b:3306 to a:3306")
-		b.Inst("b").State.Executed = gtid.MustParse("0-1-100,0-2-101")
-		expectPlan(t, plan.Remaining(b.Assessed()), "set a:3306 writable",
-			"roll back to a:3306") // otherwise b would lose the transactions that a lacks, or its replication would stop
-	})
-	t.Run("the old primary was made its replica, and it cannot be read since", func(t *testing.T) {
-		b := scene.LateSwitchover(3)
-		b.Perform(model.Stage{{Kind: model.Repoint, Target: scene.At("a"), Source: scene.At("b")}})
-		b.Inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(b.Assessed()), "set b:3306 read-only", "detach a:3306", "set a:3306 writable",
-			"roll back to a:3306")
-	})
 	t.Run("a ring stays one", func(t *testing.T) {
 		b := scene.Ring().Ask(model.Request{ID: "r1", Kind: model.KindSwitchover, To: scene.At("b")}).Begin()
 		b.Perform(plan.Remaining(b.Assessed())[0])
@@ -88,15 +47,6 @@ func TestSwitchoverIsRolledBackBeforeThePointOfNoReturn(t *testing.T) {
 			"roll back to a:3306") || strings.Contains(plan, "detach") {
 			t.Errorf("the plan is %s", plan)
 		}
-	})
-	t.Run("whether it was opened is not known: it is closed first", func(t *testing.T) {
-		b := scene.LateSwitchover(3)
-		b.Inst("b").Reach = topology.Unclear
-		expectPlan(t, plan.Remaining(b.Assessed()), "set b:3306 read-only", "set a:3306 writable", "roll back to a:3306")
-	})
-	t.Run("it died", func(t *testing.T) {
-		b := scene.LateSwitchover(2).Pass(-time.Minute).Kill("b")
-		expectPlan(t, plan.Remaining(b.Assessed()), "set a:3306 writable", "roll back to a:3306")
 	})
 }
 

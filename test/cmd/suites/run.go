@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"gotest.tools/gotestsum/testjson"
+
 	"github.com/remora-ha/remora/test/lab"
 )
 
@@ -34,13 +36,12 @@ func leanMySQL() string {
 }
 
 func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result {
-	r := newResult(s.name, out)
-	defer func() { r.took = time.Since(r.began) }()
+	r, began := &result{stage: s.name, tests: &testjson.Execution{}}, time.Now()
+	defer func() { r.took = time.Since(began) }()
 	if o.filter != "" && o.only == "" && !s.takesFilter() {
 		r.unavailable = "RUN selects other tests"
 		return r
 	}
-	r.showsFigures = o.suite == longSuite
 	env := o.environment()
 	if s.server != "" {
 		program, err := s.server.Program()
@@ -57,8 +58,8 @@ func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result
 	}
 	env = append(env, s.env...)
 	if s.command == "" {
-		r.err = o.goTest(ctx, s, env, r)
-		if r.err == nil && r.passed == 0 && o.filter == "" {
+		r.err = o.goTest(ctx, s, env, r, out)
+		if r.err == nil && r.passed() == 0 && o.filter == "" {
 			r.err = errors.New("no test has run")
 		}
 		return r
@@ -116,7 +117,7 @@ func programsOf(ctx context.Context, flavor lab.Flavor, server string) (string, 
 	return fmt.Sprintf("%s %s, ProxySQL %s", flavor, version[1], proxy), err
 }
 
-func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result) error {
+func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result, out io.Writer) error {
 	// Go's cache of results does not know the programs that tests start. The linters include vet.
 	args := slices.Concat([]string{"go", "test", "-json", "-count=1", "-vet=off", "-timeout=40m"},
 		strings.Fields(s.flags))
@@ -142,7 +143,13 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result)
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	readErr := r.read(io.TeeReader(events, log))
+	format := "pkgname"
+	if len(s.packages) == 1 {
+		format = "testname"
+	}
+	readErr := r.read(io.TeeReader(events, log), progress{
+		EventFormatter: testjson.NewEventFormatter(out, format, testjson.FormatOptions{}), out: out,
+		showsFigures: o.suite == longSuite})
 	return errors.Join(readErr, cmd.Wait())
 }
 

@@ -132,7 +132,7 @@ func repeatableStages(unit []string) []stage {
 
 // isSequential reports whether a package of the stage "unit" starts no goroutines in the product.
 func isSequential(pkg string) bool {
-	return slices.ContainsFunc([]string{"./failover", "./raft/ledger", "./doctor", "./test/", "./packaging/"},
+	return slices.ContainsFunc([]string{"./failover", "./raft/ledger", "./doctor", "./test/", "./tools/", "./packaging/"},
 		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,7 +26,7 @@ func (o *options) summarize(out io.Writer, results []*result, took time.Duration
 	for _, r := range results {
 		hasRun = hasRun || r.hasRun()
 		hasFailed = hasFailed || r.err != nil
-		count := strconv.Itoa(r.passed)
+		count := strconv.Itoa(r.passed())
 		if r.isCommand {
 			count = "-"
 		}
@@ -51,7 +52,7 @@ func (o *options) summarize(out io.Writer, results []*result, took time.Duration
 	return hasRun && !hasFailed
 }
 
-func (r *result) hasRun() bool { return r.passed > 0 || r.isCommand }
+func (r *result) hasRun() bool { return r.passed() > 0 || r.isCommand }
 
 func (r *result) verdict() string {
 	switch {
@@ -64,18 +65,19 @@ func (r *result) verdict() string {
 }
 
 func (o *options) printNotRun(out io.Writer, results []*result) {
-	notRun, long := map[string][]string{}, map[name]bool{}
+	notRun, long := map[string][]string{}, map[string]bool{}
 	for _, r := range results {
 		if r.unavailable != "" {
 			notRun[r.unavailable] = append(notRun[r.unavailable], "the stage "+r.stage)
 		}
-		for reason, tests := range r.notRun {
-			for _, n := range tests {
-				notRun[reason] = append(notRun[reason], n.String())
+		for _, test := range r.tests.Skipped() { // others give no reason of package suite, such as those of the other flavor
+			if _, rest, found := strings.Cut(r.output(test), suite.NotRun); found {
+				reason, _, _ := strings.Cut(rest, "\n")
+				notRun[reason] = append(notRun[reason], nameOf(test))
 			}
-		}
-		for _, n := range r.long {
-			long[n] = true
+			if strings.Contains(r.output(test), suite.LongOnly) {
+				long[nameOf(test)] = true
+			}
 		}
 	}
 	for _, reason := range slices.Sorted(maps.Keys(notRun)) {
@@ -99,15 +101,15 @@ func (o *options) printFailures(out io.Writer, r *result) {
 		return
 	}
 	fmt.Fprintf(out, "\nThe stage %s failed: %v\n", r.stage, r.err)
-	for _, f := range r.failures {
-		fmt.Fprintf(out, "  %s\n", f.name)
-		for _, line := range f.messages {
+	again := *o
+	for _, test := range r.tests.Failed() {
+		fmt.Fprintf(out, "  %s\n", nameOf(test))
+		for _, line := range lastMessages(r.output(test)) {
 			fmt.Fprintf(out, "    %.400s\n", strings.TrimSpace(line))
 		}
-	}
-	again := *o
-	if len(r.failures) > 0 && r.failures[0].test != "" {
-		again.filter, _, _ = strings.Cut(r.failures[0].test, "/")
+		if test.Test != "" {
+			again.filter, _ = test.Test.Split()
+		}
 	}
 	fmt.Fprintf(out, "  To reproduce it: %s\n", again.commandFor(r.stage))
 }
@@ -125,4 +127,17 @@ func (o *options) commandFor(stage string) string {
 		line += " NIGHTLY=1"
 	}
 	return fmt.Sprint(line, " SEED=", o.seed)
+}
+
+// message matches the first line of a text that a test logs, a panic, and the command that replays
+// a simulation.
+var message = regexp.MustCompile(`(?m)^(    \w+\.go:\d+: |panic: | +again: ).*`)
+
+// lastMessages returns what the summary repeats, because CI may keep only the end of the output.
+func lastMessages(output string) []string {
+	const count = 3
+	lines := slices.DeleteFunc(message.FindAllString(output, -1), func(line string) bool {
+		return strings.Contains(line, ": lab: ")
+	})
+	return lines[max(0, len(lines)-count):]
 }

@@ -150,7 +150,7 @@ func (h history) failover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	before, err := h.Client(0).RescuedFiles(ctx)
+	before, err := api.ListRescued.Send(ctx, h.Client(0))
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (h history) failover(ctx context.Context) error {
 		return err
 	}
 	err = await(ctx, "a saved transaction", func(ctx context.Context) error {
-		if now, err := h.Client(0).RescuedFiles(ctx); err != nil || len(now) > len(before) {
+		if now, err := api.ListRescued.Send(ctx, h.Client(0)); err != nil || len(now) > len(before) {
 			return err
 		}
 		return errors.New("there is no new file")
@@ -207,7 +207,7 @@ func (h history) awaitSnapshot(ctx context.Context) error {
 	renewal := api.PropertiesRequest{Server: topology.Addr(h.DB.Servers[2].Addr), Tags: map[string]string{"rack": "b"},
 		Promotion: "prefer", For: topology.Duration(time.Hour), By: "cron"}
 	for range snapshotThreshold {
-		if err := h.Client(0).SetProperties(ctx, fleet.Cluster, renewal); err != nil {
+		if err := api.SetProperties.Send(ctx, h.Client(0), renewal, fleet.Cluster); err != nil {
 			return err
 		}
 	}
@@ -235,7 +235,7 @@ func (h history) leaveRelaxed(ctx context.Context) error {
 		return err
 	}
 	err = await(ctx, "lag", func(ctx context.Context) error {
-		status, err := h.Client(0).Cluster(ctx, fleet.Cluster)
+		status, err := api.GetCluster.Send(ctx, h.Client(0), fleet.Cluster)
 		if err != nil || slices.ContainsFunc(status.Servers, isLagging) {
 			return err
 		}
@@ -268,7 +268,7 @@ func (h history) awaitRest(ctx context.Context) error {
 	const rest = 15 * time.Second
 	index, since := uint64(0), time.Now()
 	return await(ctx, "a log at rest", func(ctx context.Context) error {
-		status, err := h.Client(0).Status(ctx)
+		status, err := api.GetStatus.Send(ctx, h.Client(0))
 		if status.Index != index {
 			index, since = status.Index, time.Now()
 		}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"github.com/remora-ha/remora/api"
 )
 
 // questions are the commands whose output a sample keeps, by the name of the file.
@@ -31,7 +33,7 @@ func (h history) save(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	rescued, err := h.Client(0).RescuedFiles(ctx)
+	rescued, err := api.ListRescued.Send(ctx, h.Client(0))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,2 @@
+// Package external declares what a node needs from outside its process.
+package external

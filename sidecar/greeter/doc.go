@@ -1,0 +1,2 @@
+// Package greeter lets a voter find, join or start its fleet.
+package greeter

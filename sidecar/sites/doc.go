@@ -1,0 +1,2 @@
+// Package sites asks the fleets of other sites.
+package sites
