@@ -167,6 +167,15 @@ func (c *Cluster) PurgedExtra(s *Server) gtid.Set {
 	return c.ExtraOf(s).Intersect(c.purged(s))
 }
 
+// ReceivedExtra returns the transactions that only a server has, and that it cannot revert because
+// its source has sent them.
+func (c *Cluster) ReceivedExtra(s *Server) gtid.Set {
+	if !c.Traits.RevertsOnlyOwn || !s.IsReplica() {
+		return gtid.Set{}
+	}
+	return c.ExtraOf(s).Intersect(s.state.Source().Received)
+}
+
 // Whole extends a set to everything that the same servers may have written. MariaDB reports only
 // the last transaction of each server; without strict mode, earlier ones may have numbers between
 // those of the primary. The binary log shows which numbers exist.

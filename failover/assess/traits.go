@@ -19,6 +19,8 @@ type Traits struct {
 	// DropsRelayLog is true if the relay log is deleted if both threads were stopped. A drain
 	// therefore disables GTID positioning for a while.
 	DropsRelayLog bool
+	// RevertsOnlyOwn is true if a replica cannot revert the transactions that it has received.
+	RevertsOnlyOwn bool
 	// ReportsHeartbeatPeriod is true if a heartbeat period of 0 means "disabled", and not "unknown".
 	ReportsHeartbeatPeriod bool
 }
@@ -26,7 +28,7 @@ type Traits struct {
 func traitsOf(flavor string) Traits {
 	if flavor == "mariadb" {
 		return Traits{Client: "mariadb", StartReplica: "START SLAVE", KillEndsWaits: true, DumpThreadsHang: true,
-			DropsRelayLog: true, ReportsHeartbeatPeriod: true}
+			DropsRelayLog: true, RevertsOnlyOwn: true, ReportsHeartbeatPeriod: true}
 	}
 	return Traits{Client: "mysql", StartReplica: "START REPLICA", CanClone: true, CanInject: true, HasWaitCount: true,
 		ConfirmsOnShutdown: true}

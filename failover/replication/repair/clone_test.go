@@ -87,3 +87,22 @@ func TestARevertIsNotAdvisedForAStatementThatCannotBeUndone(t *testing.T) {
 		t.Errorf("a clone: %v", no)
 	}
 }
+
+func TestARevertIsNotAdvisedForTransactionsThatMariaDBHasReceived(t *testing.T) {
+	for name, c := range map[string]struct {
+		replica   scene.Option
+		isRefused bool
+	}{
+		"from the old primary": {scene.Has("0-1-105", "0-1-105"), true},
+		"written locally":      {scene.Has("0-1-100", "0-1-100,0-3-101"), false},
+	} {
+		b := scene.Primary("b").Replica("c", scene.Under("a"), c.replica).Orphan("a").Kill("a")
+		if b.Assessed().ExtraOf(b.Assessed().Server(scene.At("c"))).Empty() {
+			t.Fatalf("%s: c has no extra transactions", name)
+		}
+		no := repair.PredictRejoinFailure(b.Assessed(), model.RejoinRequest{Server: scene.At("c"), Discard: true})
+		if (no != nil) != c.isRefused {
+			t.Errorf("%s: %v", name, no)
+		}
+	}
+}

@@ -172,6 +172,10 @@ func PredictRejoinFailure(c *assess.Cluster, r model.RejoinRequest) *model.Refus
 			"Remora cannot revert %s of %s, and cannot prove that its data equal those of the primary",
 			phrase.Count(n, "extra transaction"), s.Addr).Advising("%s", replaceAllData(c, s))
 	}
+	if received := c.ReceivedExtra(s); r.Discard && !received.Empty() {
+		return model.RefuseServer(s.Addr, "divergent", "Remora cannot revert %s, which %s has received through replication",
+			assess.ClipSet(received), s.Addr).Advising("%s", replaceAllData(c, s))
+	}
 	for _, op := range c.Operations {
 		isSameRevert := r.Discard && op.Discard && op.Server == s.Addr
 		if isSameRevert && op.State == model.OperationFailed && !op.IsInterrupted {
