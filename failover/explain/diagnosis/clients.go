@@ -58,7 +58,7 @@ func usersLeftBehind(c *assess.Cluster) *reason.Reason {
 
 // writesBeforeMeasurement is the answer while no proxy has reported a failure. ProxySQL counts no
 // error while a statement or a login hangs. So the answer is unknown if a new primary refuses some
-// users, if other writes hang, or if the host of a proxy cannot reach the primary.
+// users, if other writes hang, or if the host of a proxy may be unable to reach the primary.
 func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 	const measuredAfter = 15 * time.Second
 	var from topology.Addr
@@ -88,6 +88,9 @@ func writesBeforeMeasurement(c *assess.Cluster) model.Writes {
 	}
 	if w, isAtLimit := writesAtLimit(c); isAtLimit {
 		return w
+	}
+	if len(c.Snapshot.Proxies) > 0 && slices.Contains(c.WithoutDNS, c.PrimaryAddr) {
+		return unknown("Clients for which ProxySQL needs a new connection", phrase.Sentence(describeDNS(c)))
 	}
 	cutOff := slices.DeleteFunc(c.SidecarsCutOff(c.Primary), func(node string) bool {
 		return !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Node == node })

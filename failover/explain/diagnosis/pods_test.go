@@ -26,6 +26,17 @@ func TestAnOutageWithoutDNSNamesIt(t *testing.T) {
 	}
 }
 
+func TestWritesAreNotKnownWhileTheNameOfThePrimaryIsNotResolved(t *testing.T) {
+	for name, want := range map[string]model.Possible{"a": model.WritesUnknown, "b": model.WritesPossible} {
+		b := scene.Three()
+		b.Case.WithoutDNS = []topology.Addr{scene.At(name)}
+		w := diagnosis.ClientWrites(b.Assessed())
+		if w.Possible != want || (strings.Count(w.Cause, "DNS") == 1) != (want == model.WritesUnknown) {
+			t.Errorf("without DNS for %s: %+v", name, w)
+		}
+	}
+}
+
 func TestNewProxiesOfAnObservedClusterAreNoOutage(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c")
 	b.Case.Observed = true
