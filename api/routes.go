@@ -49,8 +49,7 @@ var (
 	SubmitKV = query[KVReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/kv", Role: "operate",
 		Summary: "Write the route to the KV stores"})
 	StartSwitchover = call[RecoveryRequest, RecoveryReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/switchover",
-		Role:    "operate",
-		Summary: "Start a switchover"})
+		Role: "operate", Summary: "Start a switchover"})
 	StartFailover = call[RecoveryRequest, RecoveryReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/failover", Role: "operate",
 		Summary: "Force a failover"})
 	Acknowledge = command[AcknowledgeRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/acknowledge", Role: "operate",
@@ -83,8 +82,8 @@ var (
 		Summary: "Describe a cluster for its future standby"})
 	Pair = call[PairRequest, TokenReply](Endpoint{Pattern: "POST /v1/clusters/{cluster}/pairing", Role: "pair",
 		Summary: "Pair an active cluster with a standby site"})
-	ControlOperation = call[ControlRequest,
-		model.Operation](Endpoint{Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
+	ControlOperation = call[ControlRequest, model.Operation](Endpoint{
+		Pattern: "POST /v1/clusters/{cluster}/operations/{id}/control", Role: "operate",
 		Summary: "Pause, resume or cancel an operation"})
 	SetProperties = command[PropertiesRequest](Endpoint{Pattern: "POST /v1/clusters/{cluster}/properties", Role: "operate",
 		Summary: "Set tags or a promotion rule"})

@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
-// Node is the sidecar that the server belongs to. Its other methods are for the requests
-// to which the server adds something: a stream, a file, a query, or a check of the caller.
+// Node is the sidecar that the server belongs to. Most requests reach it through Routes. The other
+// methods are for those to which the server adds a stream, a file, a query or a check of the caller.
 type Node interface {
 	PeerService
 	Queries

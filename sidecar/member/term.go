@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
+// SetTerm begins a term of this node as the leader, or ends it with nil.
 func (s *Member) SetTerm(t *leader.Term) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,6 +59,7 @@ func (s *Member) TermFor(cluster string) (*leader.Term, error) {
 	return nil, s.FollowerError("handle the request for cluster " + cluster)
 }
 
+// NoClusterError is the answer to a request about an unknown cluster.
 func NoClusterError(specs *ledger.Specs, name string) error {
 	return fmt.Errorf("cluster %q: %w (clusters: %s)", name, api.ErrNotFound,
 		cmp.Or(strings.Join(specs.Names(), ", "), "none"))
