@@ -190,8 +190,15 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	if !wereCommitsWaiting {
 		return nil
 	}
-	return reason.If(c.Primary.HasEnded(), "primary %s stopped while commits were waiting for semi-sync acknowledgements. "+
-		"Remora cannot tell a crash from a shutdown, in which MySQL reports such commits as successful", c.PrimaryAddr)
+	// Its host may be off by now, or it may be starting again.
+	if c.Primary.HasEnded() || slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool { return v.WasRefused }) {
+		return reason.Newf("primary %s stopped while commits were waiting for semi-sync acknowledgements. "+
+			"Remora cannot tell a crash from a shutdown, in which MySQL reports such commits as successful", c.PrimaryAddr)
+	}
+	isWatched := slices.ContainsFunc(c.Primary.Views,
+		func(v topology.View) bool { return v.Reach != topology.Unknown && !v.HasNeverAnswered })
+	return reason.If(!isWatched, "commits were waiting for semi-sync acknowledgements when primary %s was last read, and no "+
+		"sidecar has watched it since. In a shutdown, MySQL reports such commits as successful", c.PrimaryAddr)
 }
 
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has

@@ -1,8 +1,11 @@
 package assess_test
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -34,4 +37,30 @@ func TestAPrimaryThatShutsDownIsDeadOnlyWithAllEvidence(t *testing.T) {
 			t.Errorf("%s: dead is %t", name, isDead)
 		}
 	}
+}
+
+// The views come from the histories of the sidecars. A shutdown is possible if a probe was refused,
+// or if the sidecars have started after the last answer.
+func TestWaitingCommitsStayAtRiskHoweverThePrimaryLooksLater(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		failures := rapid.SliceOfN(rapid.SampledFrom([]topology.Reach{topology.Refused, topology.TimedOut}), 1, 4).Draw(t, "probes")
+		hasRestarted := rapid.Bool().Draw(t, "the sidecars have restarted")
+		b := scene.Three().OnMySQL().SemiSync(1).ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting, s.Clients = 3, 0 }).
+			Freeze("a", time.Minute)
+		for n := range b.Inst("a").Views {
+			var history topology.History
+			if !hasRestarted {
+				history.NoteReach(&topology.View{Reach: topology.Refused}) // an earlier restart of the server
+				history.NoteReach(&topology.View{Reach: topology.Answered})
+			}
+			for _, reach := range failures {
+				b.Inst("a").Views[n].Reach = reach
+				history.NoteReach(&b.Inst("a").Views[n])
+			}
+		}
+		want := hasRestarted || slices.Contains(failures, topology.Refused)
+		if why := b.Assessed().MayHaveReleasedCommits(); (why != nil) != want {
+			t.Fatalf("the reason is %q", why)
+		}
+	})
 }

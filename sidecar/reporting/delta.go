@@ -270,5 +270,7 @@ func merged[V any](before, changed map[string]V) map[string]V {
 
 func hasSameError(a, b *topology.View) bool {
 	hasSameSigns := a.AcceptsLogin == b.AcceptsLogin && a.IsShuttingDown == b.IsShuttingDown
-	return a.Error == b.Error && a.Errno == b.Errno && a.Cause == b.Cause && hasSameSigns
+	hasSamePast := a.WasRefused == b.WasRefused && a.HasNeverAnswered == b.HasNeverAnswered
+	hasSameText := a.Error == b.Error && a.Errno == b.Errno && a.Cause == b.Cause
+	return hasSameText && hasSameSigns && hasSamePast
 }

@@ -24,15 +24,21 @@ type History struct {
 	resumed time.Time
 	// hostSeen is the time until which the host has run without a break since the last reading.
 	hostSeen time.Time
+	// hasAnswered and wasRefused are about the probes of this process.
+	hasAnswered, wasRefused bool
 }
 
 // shortestBoot is less than any host needs to restart.
 const shortestBoot = 5 * time.Second
 
-// NoteReach notes the result of a probe. A host that refuses every connection between two runs of
-// a server has kept running, so its cache still has what the server wrote without syncing.
+// NoteReach notes the result of a probe, and adds what the earlier ones have shown. A host that
+// refuses every connection between two runs of a server has kept running, so its cache still has
+// what the server wrote without syncing.
 // A connection that is accepted and then closed proves nothing, because a forwarder does that too.
 func (h *History) NoteReach(v *View) {
+	h.hasAnswered = h.hasAnswered || v.Reach == Answered
+	h.wasRefused = v.Reach == Refused || (h.wasRefused && v.Reach != Answered)
+	v.WasRefused, v.HasNeverAnswered = h.wasRefused, !h.hasAnswered
 	switch {
 	case v.Reach == TimedOut:
 		h.hostSeen = time.Time{}

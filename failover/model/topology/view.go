@@ -39,6 +39,11 @@ type View struct {
 	// IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
 	// each connection since.
 	IsShuttingDown bool `json:"is_shutting_down,omitempty"`
+	// WasRefused is true if the server has refused a connection since it last answered this observer.
+	// So its process has ended, whatever its host does now.
+	WasRefused bool `json:"was_refused,omitempty"`
+	// HasNeverAnswered is true if the server has not answered since this observer has started.
+	HasNeverAnswered bool `json:"has_never_answered,omitempty"`
 	// Errno is the number of the error, if the server returned one.
 	Errno int      `json:"errno,omitempty"`
 	Took  Duration `json:"took,omitempty"`
