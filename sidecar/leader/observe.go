@@ -156,11 +156,11 @@ func (ctl *Controller) planReleases(ctx context.Context) (changes []model.Manage
 // with it. Otherwise `manage` soon after a failover would withdraw reads from working replicas.
 func (ctl *Controller) awaitReaders(ctx context.Context) {
 	for began := time.Now(); ctx.Err() == nil && time.Since(began) < manageTimeout; async.Sleep(ctx, survey.IdleCycle) {
-		c := ctl.InputOf(nil)
+		c := ctl.assessed()
 		behind := slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return p.LedgerEpoch < c.Snapshot.Route.Epoch
 		})
-		if c.Intent != nil || (!behind && ctl.wantedRoute(assess.Of(&c), nil).SameServers(c.Snapshot.Route)) {
+		if c.Intent != nil || (!behind && ctl.wantedRoute(c, nil).SameServers(c.Snapshot.Route)) {
 			return
 		}
 	}

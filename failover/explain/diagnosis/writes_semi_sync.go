@@ -80,6 +80,9 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		switch src, stops := s.StoppedChannel(); {
 		case !s.Fresh():
 			away, starts = append(away, s.Addr), append(starts, restoreServer(c, s))
+		case s.IsDetachedByHand() && s.Record.Manual.IsHold():
+			causes = append(causes, fmt.Sprintf("A person has removed the replication source of %s.", s.Addr))
+			actions = append(actions, advice.AttachReplica.On(s.Addr))
 		case len(stops) == 0 && c.LeftBehind(s.Addr, c.SourceOf(s.Addr)):
 			silent = append(silent, s.Addr) // starting replication from the old source would not help
 		case len(stops) == 0 && isStoppedByPerson(s):
