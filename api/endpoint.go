@@ -53,7 +53,8 @@ func call[In, Out any](e Endpoint) Call[In, Out] {
 
 // Send sends a request with the parameters of the path, in their order.
 func (e Call[In, Out]) Send(ctx context.Context, to *Client, request In, parameters ...string) (reply Out, err error) {
-	return reply, to.call(ctx, e.at(parameters...), request, &reply)
+	err = to.call(ctx, e.at(parameters...), request, &reply)
+	return reply, err
 }
 
 // Command is an endpoint whose reply has no body.
@@ -79,7 +80,8 @@ func query[Out any](e Endpoint) Query[Out] {
 
 // Send is like [Call.Send].
 func (e Query[Out]) Send(ctx context.Context, to *Client, parameters ...string) (reply Out, err error) {
-	return reply, to.call(ctx, e.at(parameters...), nil, &reply)
+	err = to.call(ctx, e.at(parameters...), nil, &reply)
+	return reply, err
 }
 
 // Action is an endpoint without bodies.
