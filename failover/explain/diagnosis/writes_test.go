@@ -179,3 +179,30 @@ func TestTheStatusKnowsWhenASilentProxyIsClosed(t *testing.T) {
 		}
 	}
 }
+
+// A proxy without the leader stays open while a majority of the servers confirms its route.
+func TestAnOutageIsUnknownWhileASilentProxyCanKeepItsRoute(t *testing.T) {
+	for name, tt := range map[string]struct {
+		silent []string
+		want   model.Possible
+	}{
+		"only the primary is silent":          {[]string{"a"}, model.WritesImpossible},
+		"a majority of the servers is silent": {[]string{"a", "b"}, model.WritesUnknown},
+	} {
+		b := scene.Primary("a").Replica("b").Replica("c").Confirming()
+		for _, server := range tt.silent {
+			b.Freeze(server, time.Minute)
+			for n := range b.Inst(server).Views {
+				view := &b.Inst(server).Views[n]
+				view.Reach, view.Failures = topology.TimedOut, 3
+			}
+		}
+		w := diagnosis.ClientWrites(b.Assessed())
+		if w.Possible != tt.want || w.Certainty == model.CertaintyKnown {
+			t.Errorf("%s: writes are %q (%s), want %q without certainty: %s", name, w.Possible, w.Certainty, tt.want, w.Cause)
+		}
+		if names := strings.Contains(w.Affected, "s2"); names != (tt.want == model.WritesUnknown) {
+			t.Errorf("%s: affected are %q", name, w.Affected)
+		}
+	}
+}

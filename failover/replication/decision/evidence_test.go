@@ -259,6 +259,9 @@ func TestAServerThatAcceptsLoginsIsNotCalledDown(t *testing.T) {
 		if !strings.Contains(text, "accepts logins") || regexp.MustCompile("is down|is dead|Start or").MatchString(text) {
 			t.Errorf("%s: %s", name, text)
 		}
+		if v.Writes.Possible == model.WritesImpossible {
+			t.Errorf("%s: no write was seen to fail, but nobody can write: %s", name, v.Writes.Cause)
+		}
 	}
 }
 
