@@ -7896,6 +7896,13 @@ export interface components {
              *     each connection since.
              */
             is_shutting_down?: boolean;
+            /**
+             * @description WasRefused is true if the server has refused a connection since it last answered this observer.
+             *     So its process has ended, whatever its host does now.
+             */
+            was_refused?: boolean;
+            /** @description HasNeverAnswered is true if the server has not answered since this observer has started. */
+            has_never_answered?: boolean;
             /** @description Errno is the number of the error, if the server returned one. */
             errno?: number;
             /** @description Took is how long it ran. */
