@@ -159,7 +159,7 @@ func (c *Cluster) ForeignSourcesNote() string {
 	var words strings.Builder
 	for _, s := range c.Servers {
 		if source := c.SourceOf(s.Addr); s.Fresh() && source != "" && c.Server(source) == nil {
-			words.WriteString(fmt.Sprintf("; %s replicates from %s, which is not a known server", s.Addr, source))
+			fmt.Fprintf(&words, "; %s replicates from %s, which is not a known server", s.Addr, source)
 		}
 	}
 	return words.String()

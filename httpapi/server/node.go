@@ -12,7 +12,8 @@ import (
 )
 
 // Node is the sidecar that the server belongs to. Most requests reach it through Routes. The other
-// methods are for those to which the server adds a stream, a file, a query or a check of the caller.
+// methods are for those to which the server adds a stream, a file, a query or a check of the
+// caller.
 type Node interface {
 	PeerService
 	Queries

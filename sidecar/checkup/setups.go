@@ -141,6 +141,7 @@ func (s *setups) missingUsers(cluster string) map[string][]string {
 	return nil
 }
 
+// HostgroupsOf returns the hostgroups of each cluster that uses ProxySQL.
 func HostgroupsOf(specs *ledger.Specs) map[string]topology.Hostgroups {
 	groups := map[string]topology.Hostgroups{}
 	for name, spec := range specs.WithProxy().Clusters {

@@ -37,6 +37,7 @@ type File struct {
 	HasRaft bool
 }
 
+// TestPath is the file that Try writes.
 func (f File) TestPath() string { return filepath.Join(f.Dir, "disk-test") }
 
 // Try implements Disk. Raft writes to an existing file, but each route needs a new one.

@@ -138,6 +138,7 @@ func (g *Greeter) greetAll(ctx context.Context, self peer.Hello) map[string]peer
 	return replies
 }
 
+// NoteReply learns from the answer of another node, and keeps a refusal as a notice.
 func (g *Greeter) NoteReply(reply peer.HelloReply) {
 	g.mu.Lock()
 	g.leader = cmp.Or(reply.Leader, g.leader)
@@ -337,6 +338,7 @@ func (g *Greeter) setNotice(notice string) {
 	}
 }
 
+// Notices returns what keeps this node from joining its fleet.
 func (g *Greeter) Notices() []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

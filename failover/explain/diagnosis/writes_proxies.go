@@ -145,8 +145,8 @@ func proxiesWritingUnseen(c *assess.Cluster) (nodes []string) {
 	return nodes
 }
 
-// withUnseenWrites corrects the answer that nobody can write. A proxy without the leader closes when
-// its lease ends, unless a majority of the servers confirms its route. Servers that the leader
+// withUnseenWrites corrects the answer that nobody can write. A proxy without the leader closes
+// when its lease ends, unless a majority of the servers confirms its route. Servers that the leader
 // cannot read may do that for any time.
 func withUnseenWrites(c *assess.Cluster, w model.Writes) model.Writes {
 	nodes := proxiesWritingUnseen(c)
