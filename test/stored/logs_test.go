@@ -50,7 +50,7 @@ func recordedLogs(t testing.TB, file string) (logs [][]recordedEntry) {
 // Each node has its snapshot at another index, and in a rolling upgrade both releases apply the
 // same entries. All of them must accept the same commands, and reach the same state.
 func TestRecordedLogsGiveTheStatesOfTheirRelease(t *testing.T) {
-	for _, release := range releases {
+	for _, release := range releasesWithLogs {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			logs := recordedLogs(t, "logs-"+release+".jsonl.gz")

@@ -62,7 +62,8 @@ var retired = regexp.MustCompile(`\.(intent\.(durability|forced|overridden|has_h
 // missing returns the path of each value of an old document that a new one lacks. The new one may
 // have more fields.
 func missing(path string, old, now any) (paths []string) {
-	if retired.MatchString(path) {
+	isFromTheFile := path == ".defaults" // `remora config export` adds them to what the ledger has
+	if retired.MatchString(path) || isFromTheFile {
 		return nil
 	}
 	switch old := old.(type) {
