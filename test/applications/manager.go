@@ -19,10 +19,11 @@ type Manager interface {
 	Primary(ctx context.Context) (*lab.Server, error)
 	// CaughtUp waits until every replica has what the primary has now.
 	CaughtUp(ctx context.Context) error
-	// Switchover is a planned change.
-	Switchover(ctx context.Context) error
-	// Kill ends the primary's process, and brings the server back once there is another primary.
-	Kill(ctx context.Context, load *lab.Load) error
+	// Switchover is a planned change. It returns the time of the command or the request.
+	Switchover(ctx context.Context) (time.Duration, error)
+	// Fail applies a fault to the primary. Once there is another primary, it ends the process of the
+	// old one, and brings that server back.
+	Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) error
 }
 
 // Remora is a fleet of sidecars.
@@ -36,28 +37,33 @@ type Remora struct {
 func (r Remora) Proxies() []*lab.Proxy { return r.Fleet.Proxies }
 
 // Switchover types the command, as an operator does.
-func (r Remora) Switchover(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	c := exec.CommandContext(bounded, r.Binary, "switchover", fleet.Cluster, "--wait-for-transactions", r.Wait.String())
-	c.Env = append(os.Environ(), "REMORA_CONFIG="+r.Sidecars[0].ConfigFile())
-	if out, err := r.Nodes[0].Output(c); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	return r.Converged(ctx)
+func (r Remora) Switchover(ctx context.Context) (time.Duration, error) {
+	return r.Command(ctx, "switchover", fleet.Cluster, "--wait-for-transactions", r.Wait.String())
 }
 
-// Kill ends the primary, and starts it again.
-func (r Remora) Kill(ctx context.Context, load *lab.Load) error {
-	var struck *lab.Server
-	kill := func(s *lab.Server) error { struck = s; return s.Kill() }
-	if _, err := r.ApplyFault(ctx, load, "kill", kill, nil); err != nil {
+// Command types a command on the first node, and returns the time until its exit. After a success
+// it waits until the fleet is healthy.
+func (r Remora) Command(ctx context.Context, args ...string) (time.Duration, error) {
+	c := exec.CommandContext(ctx, r.Binary, args...)
+	c.Env = append(os.Environ(), "REMORA_CONFIG="+r.Sidecars[0].ConfigFile())
+	began := time.Now()
+	out, err := r.Nodes[0].Output(c)
+	took := time.Since(began)
+	if err != nil {
+		return took, fmt.Errorf("remora %s: %w: %s", args[0], err, out)
+	}
+	return took, r.Converged(ctx)
+}
+
+// Fail leaves the return of the old primary to Remora.
+func (r Remora) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) error {
+	struck, err := r.Primary(ctx)
+	if err != nil {
 		return err
 	}
-	if _, err := r.ReturnServer(ctx, struck); err != nil {
+	if _, err := r.ApplyFault(ctx, load, "fault", fault, struck.Kill); err != nil {
 		return err
 	}
-	// A rebuilt server applies all transactions from the beginning. This also survives killed
-	// processes.
-	return struck.Exec(ctx, "SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL sync_binlog = 0")
+	_, err = r.ReturnServer(ctx, struck)
+	return err
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-// Orchestrator is openark's, with hooks that set ProxySQL, for a comparison.
+// Orchestrator is that of openark or Percona, with hooks that set ProxySQL, for a comparison.
 type Orchestrator struct {
 	db   *lab.Topology
 	list []*lab.Proxy
@@ -28,8 +28,8 @@ type Orchestrator struct {
 	Nodes []*lab.Host
 }
 
-// StartOrchestrator starts servers, three proxies and a binary of orchestrator. It does not support
-// MySQL 8.4 and later. With a round trip, each proxy and each server has its own host. The
+// StartOrchestrator starts servers, three proxies and a binary of orchestrator. MySQL 8.4 needs
+// that of Percona. With a round trip, each proxy and each server has its own host. The
 // settings replace those of its configuration.
 func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab.Spec,
 	roundTrip time.Duration, settings ...map[string]any) (*Orchestrator, error) {
@@ -190,32 +190,38 @@ func (o *Orchestrator) CaughtUp(ctx context.Context) error {
 
 // Switchover requests a graceful takeover, and repeats that until orchestrator knows the servers'
 // new roles.
-func (o *Orchestrator) Switchover(ctx context.Context) error {
+func (o *Orchestrator) Switchover(ctx context.Context) (took time.Duration, err error) {
 	from, err := o.Primary(ctx)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return lab.Eventually(ctx, "graceful takeover", 500*time.Millisecond, func() (bool, string) {
+	err = lab.Eventually(ctx, "graceful takeover", 500*time.Millisecond, func() (bool, string) {
+		began := time.Now()
 		err := o.ask(ctx, "graceful-master-takeover-auto/"+strings.Replace(from.Addr, ":", "/", 1))
+		took = time.Since(began)
 		now, _ := o.Primary(ctx)
 		return now != nil && now != from, fmt.Sprint(err)
 	})
+	return took, err
 }
 
-// Kill kills the primary and then rebuilds it.
-func (o *Orchestrator) Kill(ctx context.Context, load *lab.Load) error {
+// Fail rebuilds the old primary.
+func (o *Orchestrator) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) error {
 	from, err := o.Primary(ctx)
 	if err != nil {
 		return err
 	}
-	if err := from.Kill(); err != nil {
+	if err := fault(from); err != nil {
 		return err
 	}
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if _, err := load.First(bounded, time.Now()); err != nil {
+		return err
+	}
+	if err := from.Kill(); err != nil {
 		return err
 	}
 	now, err := o.Primary(ctx)

@@ -183,9 +183,9 @@ func change(ctx context.Context, m Manager, load *lab.Load, what string) (time.D
 	began := time.Now()
 	var err error
 	if what == "killed" {
-		err = m.Kill(ctx, load)
+		err = m.Fail(ctx, load, (*lab.Server).Kill)
 	} else {
-		err = m.Switchover(ctx)
+		_, err = m.Switchover(ctx)
 	}
 	if err != nil {
 		return 0, err

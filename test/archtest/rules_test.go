@@ -331,7 +331,8 @@ var rules = []rule{
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/archtest", tests: model},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
-		"sidecar/config"},
+		"test/websites sidecar/config"},
+	{pkg: "test/websites", imports: "test/lab"},
 	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/external sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/suites", imports: "test/lab gotest.tools/gotestsum"},
@@ -360,7 +361,8 @@ var rules = []rule{
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
-	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints test/lab"},
+	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints " +
+		"test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp golang.org/x/sync"},
 	{pkg: "test/scene", imports: model +
 		"failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
 		"failover/routing pgregory.net/rapid"},

@@ -21,6 +21,7 @@ type blow struct {
 	// median and worst are the limits for the time until writes succeed again, in milliseconds.
 	median, worst float64
 	writers       int
+	acceptsLoss   bool                                                         // its policy lets a failover lose transactions
 	fleet         func(*fleet.Options)                                         // may be nil
 	prepare       func(context.Context, *stage) (undo func() error, err error) // before the fault; may be nil
 	// strike injects the fault. The function that it returns runs when writes succeed again.
@@ -72,10 +73,10 @@ func delayReplicas(ctx context.Context, s *stage) (undo func() error, err error)
 }
 
 func blows() []Measurement {
-	kill := blow{median: 400, worst: 1200, writers: 16, strike: sigkill}
+	crash := blow{median: 400, worst: 1200, writers: 16, strike: sigkill}
 	// A frozen server is killed before it returns. Otherwise it would have transactions that no
 	// replica acknowledged, and Remora would rightly not accept it as a replica.
-	freeze := blow{median: 1800, writers: 16,
+	hang := blow{median: 1800, writers: 16,
 		strike: func(_ context.Context, _ *fleet.Fleet, p *lab.Server, _ int) (func() error, error) {
 			return p.Kill, p.Freeze()
 		}}
@@ -88,11 +89,11 @@ func blows() []Measurement {
 			return func() error { return dead.Start(ctx) }, errors.Join(dead.Kill(), p.Kill())
 		}}
 	return []Measurement{
-		{Name: "kill", About: "SIGKILL to the primary", Times: 30, Run: kill.run},
+		{Name: "kill", About: "SIGKILL to the primary", Times: 30, Run: crash.run},
 		{Name: "kill-lagging", About: "SIGKILL to the primary while the replicas have slow commits and half a second of lag",
 			Times: 10, Run: blow{writers: 16, prepare: delayReplicas, strike: sigkill}.run},
 		{Name: "freeze", About: "SIGSTOP to the primary: its connections stay open and answer nothing", Times: 10,
-			Run: freeze.run},
+			Run: hang.run},
 		{Name: "leader", About: "SIGKILL to the leader's sidecar and to the primary at once; the sidecar stays dead until writes are back", Times: 10, Run: leader.run},
 	}
 }
@@ -103,7 +104,7 @@ func blows() []Measurement {
 func cuts() []Measurement {
 	const lease = 2500 // milliseconds: the lease and the fence time
 	cut := blow{worst: lease, writers: 15, strike: cutHost, fleet: func(o *fleet.Options) { o.Hosts = true }}
-	withLease := blow{worst: lease + 1000, writers: 15, strike: cutHost, fleet: func(o *fleet.Options) {
+	withLease := blow{worst: lease + 1000, writers: 15, strike: cutHost, acceptsLoss: true, fleet: func(o *fleet.Options) {
 		o.Hosts = true
 		o.Policy += "\nsemi_sync: {timeout: 10s}" // after which commits go on without a replica: nothing to fence with
 	}}
@@ -130,6 +131,7 @@ func cutHost(ctx context.Context, f *fleet.Fleet, p *lab.Server, round int) (fun
 
 func (b blow) run(ctx context.Context, r *Run) error {
 	r.SetLimit(writesBack, b.median, b.worst)
+	r.acceptsLoss = b.acceptsLoss
 	opts := measured()
 	if b.fleet != nil {
 		b.fleet(&opts)

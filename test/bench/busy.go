@@ -1,14 +1,11 @@
 package bench
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -22,12 +19,8 @@ import (
 	"github.com/remora-ha/remora/test/lab"
 )
 
-const (
-	// busyBaseline is the last version that did nothing about lag.
-	busyBaseline = "a7b9606d"
-	// busyTime is how long the load runs before the fault or the switchover.
-	busyTime = 10 * time.Second
-)
+// busyTime is how long the load runs before the fault or the switchover.
+const busyTime = 10 * time.Second
 
 // busySetup is a way to configure the servers. All of them sync each commit, and use semi-sync.
 type busySetup struct {
@@ -70,33 +63,20 @@ func (b busySetup) servers(flavor lab.Flavor) lab.Spec {
 	return spec
 }
 
-// versions plays one round with this version and one with the baseline, each on new servers under
-// load. isRunning says whether sysbench has had no error.
-func (b busySetup) versions(ctx context.Context, r *Run,
-	play func(ctx context.Context, in *installation, name string, isRunning func() bool) error) error {
-	programs := map[string]string{"this version": r.Binary}
-	if baseline, err := buildCommit(ctx, busyBaseline); err != nil {
-		r.Note("%s is not measured: %v", busyBaseline, err)
-	} else if !b.hasSuper {
-		programs[busyBaseline] = baseline
-	}
-	for _, name := range slices.Sorted(maps.Keys(programs)) {
-		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-			ctx, cancel := context.WithTimeout(ctx, 2*roundLimit)
-			defer cancel()
-			in, err := install(ctx, r, l, programs[name], b.servers(r.Flavor), b.grants(r.Flavor)...)
-			if err != nil {
-				return err
-			}
-			return b.underLoad(ctx, in, func(isRunning func() bool) error {
-				return cmp.Or(play(ctx, in, name, isRunning), in.verify(ctx))
-			})
-		})
+// withRemora plays on new servers under load. isRunning says whether sysbench has had no error.
+func (b busySetup) withRemora(ctx context.Context, r *Run,
+	play func(ctx context.Context, in *installation, isRunning func() bool) error) error {
+	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+		ctx, cancel := context.WithTimeout(ctx, 2*roundLimit)
+		defer cancel()
+		in, err := install(ctx, r, l, b.servers(r.Flavor), b.grants(r.Flavor)...)
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return err
 		}
-	}
-	return nil
+		return b.underLoad(ctx, in, func(isRunning func() bool) error {
+			return cmp.Or(play(ctx, in, isRunning), in.verify(ctx))
+		})
+	})
 }
 
 func (b busySetup) grants(flavor lab.Flavor) []string {
@@ -111,7 +91,7 @@ func (in *installation) prepareWriters(ctx context.Context) (sysbench, error) {
 	if _, err := in.load.AwaitWrites(ctx, time.Now()); err != nil {
 		return sysbench{}, err
 	}
-	host, port, _ := strings.Cut(in.clients[0], ":")
+	host, port, _ := strings.Cut(in.proxies[0].ClientAddr, ":")
 	writers := sysbench{args: []string{"--db-driver=mysql", "--mysql-host=" + host, "--mysql-port=" + port, "--mysql-db=lab",
 		"--mysql-user=" + lab.AppUser.Name, "--mysql-password=" + lab.AppUser.Password, "--tables=4", "--table-size=10000",
 		"--db-ps-mode=disable", "--auto-inc=off"}}
@@ -182,27 +162,17 @@ func (b busySetup) underLoad(ctx context.Context, in *installation, play func(is
 }
 
 func (b busySetup) kills(ctx context.Context, r *Run) error {
-	hasOrchestrator := r.orchestrator() != "" && !b.hasSuper
+	hasOrchestrator := r.orchestrator() != "" && r.Binary == "" && !b.hasSuper
 	for round := range r.N {
-		err := b.versions(ctx, r, func(ctx context.Context, in *installation, name string, _ func() bool) error {
-			var status struct {
-				Clusters []struct{ Readiness model.Readiness }
-			}
-			out, _ := in.remora(ctx, "status", "--json") // its exit code describes the cluster
-			if err := json.NewDecoder(bytes.NewReader(out)).Decode(&status); err != nil || len(status.Clusters) != 1 {
-				return fmt.Errorf("no status: %s", out)
-			}
-			outage, err := timeKill(ctx, r, in, name)
-			if err != nil || name == busyBaseline {
+		err := b.withRemora(ctx, r, func(ctx context.Context, in *installation, _ func() bool) error {
+			status, err := in.remora.Status(ctx)
+			if err != nil {
 				return err
 			}
-			if !b.hasBacklog { // no estimate is possible behind a lock
+			outage, err := timeKill(ctx, r, in, "Remora")
+			if err == nil && !b.hasBacklog { // no estimate is possible behind a lock
 				compareEstimate(r, status.Clusters[0].Readiness, outage)
 			}
-			rec, err := in.lastRecovery(ctx)
-			r.Progress("%s", xslices.Join(rec.Steps, ", ", func(s model.StepResult) string {
-				return fmt.Sprintf("%s %s", s.Step.Kind, phrase.Duration(s.Took.D()))
-			}))
 			return err
 		})
 		if err != nil {
@@ -211,7 +181,7 @@ func (b busySetup) kills(ctx context.Context, r *Run) error {
 		if !hasOrchestrator {
 			continue
 		}
-		if err := b.killWithOrchestrator(ctx, r); err != nil { // it gives up on a lagging MariaDB, and cannot read MySQL 8.4
+		if err := b.killWithOrchestrator(ctx, r); err != nil { // it gives up on a lagging MariaDB
 			r.Note("orchestrator has failed in round %d, and is not measured further: %v", round+1, err)
 			hasOrchestrator = false
 		}
@@ -220,12 +190,12 @@ func (b busySetup) kills(ctx context.Context, r *Run) error {
 }
 
 func timeKill(ctx context.Context, r *Run, in *installation, name string) (time.Duration, error) {
-	seen, err := strikePrimary((*lab.Server).Kill)(ctx, in)
+	outage, err := in.killPrimary(ctx)
 	if err == nil {
-		r.AddTime("time without writes, "+name, seen.Duration())
-		r.Progress("%s: %s without writes", name, phrase.Duration(seen.Duration()))
+		r.AddTime("time without writes, "+name, outage)
+		r.Progress("%s: %s without writes", name, phrase.Duration(outage))
 	}
-	return seen.Duration(), err
+	return outage, err
 }
 
 func compareEstimate(r *Run, readiness model.Readiness, outage time.Duration) {
@@ -249,15 +219,12 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), b.servers(r.Flavor), 0, map[string]any{
 			// It waits for the relay log, and starts no second recovery meanwhile.
 			"InstanceBulkOperationsWaitTimeoutSeconds": 300, "RecoveryPeriodBlockSeconds": 300,
-			// It does not know the present names of MySQL's semi-sync variables.
-			"DetectSemiSyncEnforcedQuery": fmt.Sprint("SELECT ", r.Flavor != lab.MySQL),
 		})
 		if err != nil {
 			return err
 		}
-		in := &installation{db: o.Servers(), clients: xslices.Map(o.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })}
-		in.load, err = l.Load(ctx, lab.LoadOptions{Addrs: in.clients, Writers: 8, Pace: 20 * time.Millisecond})
-		if err != nil {
+		in := &installation{db: o.Servers(), proxies: o.Proxies()}
+		if err := in.startClients(ctx, l); err != nil {
 			return err
 		}
 		return b.underLoad(ctx, in, func(func() bool) error {
@@ -272,20 +239,19 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 // switchovers runs all rounds on one fleet, under a load that never ends. The first refusal ends
 // them, because the lag only grows after it.
 func (b busySetup) switchovers(ctx context.Context, r *Run) error {
-	return b.versions(ctx, r, func(ctx context.Context, in *installation, name string, isRunning func() bool) error {
+	return b.withRemora(ctx, r, func(ctx context.Context, in *installation, isRunning func() bool) error {
 		for range r.N {
-			began := time.Now()
-			pause, err := switchOver(ctx, in)
+			pause, took, err := in.switchOver(ctx)
 			if exit := new(exec.ExitError); errors.As(err, &exit) {
-				r.AddTime("refusal, "+name, time.Since(began))
-				r.Note("%s: %v", name, err)
+				r.AddTime("refusal", took)
+				r.Note("%v", err)
 				return nil
 			}
 			if err != nil || !isRunning() {
 				return cmp.Or(err, errors.New("sysbench got an error"))
 			}
-			r.AddTime("pause, "+name, pause.Duration())
-			r.AddTime("command, "+name, time.Since(began))
+			r.AddTime("pause", pause)
+			r.AddTime("command", took)
 			if err := wait(ctx, busyTime/2); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,6 +20,9 @@ func longTests() []Measurement {
 		{Name: "watch", About: "sidecars monitor a large fleet", Times: 1, NoServers: true, Run: atScale(scale.MeasureIdle)},
 		{Name: "rack", About: "many primaries die at once", Times: 1, NoServers: true, Run: atScale(scale.KillPrimaries)},
 		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
+		{Name: "interfaces", About: "the CLI, both APIs, the metrics and the web UI with 30 and 300 clusters", Times: 1,
+			NoServers: true, Run: interfaces},
+		{Name: "tables", About: "commands on servers with 1,000 and 10,000 tables", Times: 5, Run: manyTables},
 		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
 		{Name: "large", About: "servers with 20,000 tables, 20,000 events and 2,000 sessions", Times: 1, Run: large},
 		{Name: "hostile", About: "large tables in ProxySQL, and hostile traffic on every port", Times: 1, Run: attack},
@@ -45,6 +49,18 @@ func atScale(measure func(context.Context, *lab.Lab, scale.Options) (*scale.Repo
 		}
 		return nil
 	}
+}
+
+func interfaces(ctx context.Context, r *Run) error {
+	most := cmp.Or(r.opts.Scale.Clusters, 300)
+	r.opts.Scale.Sidecars, r.opts.Scale.Policy = 3, "anti_flap: 0s"
+	for _, clusters := range []int{most / 10, most} {
+		r.opts.Scale.Clusters = clusters
+		if err := atScale(scale.TimeInterfaces)(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *Run) addScale(report *scale.Report, isFirst bool) {

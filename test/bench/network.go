@@ -100,7 +100,7 @@ func (r *Run) countRoundTrips(ctx context.Context, round func(context.Context, *
 // steady checks that a slow network alone causes no failover and no lost lease.
 func steady(ctx context.Context, r *Run) error {
 	opts := measured()
-	opts.Hosts, opts.RoundTrip, opts.Binary, opts.Topology.Server.Flavor = true, 30*time.Millisecond, r.Binary, r.Flavor
+	opts.Hosts, opts.RoundTrip = true, 30*time.Millisecond
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		s, err := r.start(ctx, l, opts)
 		if err != nil {

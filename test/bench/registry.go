@@ -23,7 +23,7 @@ type Measurement struct {
 
 // Measurements lists all measurements in the order in which they run.
 func Measurements() []Measurement {
-	return slices.Concat(blows(), cuts(), switchovers(), withDelay(), comparisons(), busyMeasurements(), longTests())
+	return slices.Concat(blows(), cuts(), switchovers(), withDelay(), contests(), busyMeasurements(), longTests())
 }
 
 // Select finds measurements by name, in the order of the registry; no names select the outages.

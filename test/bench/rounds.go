@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -31,8 +32,6 @@ type stage struct {
 // one gets a new fleet. After many failures the measurement ends.
 func (r *Run) rounds(ctx context.Context, opts fleet.Options,
 	play func(ctx context.Context, s *stage, i int) error) error {
-	opts.StandIn, opts.Unencrypted, opts.Binary = r.StandIn, r.Unencrypted, r.Binary
-	opts.Topology.Server.Flavor = r.Flavor
 	failed := 0
 	for next := 0; next < r.N; {
 		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
@@ -63,9 +62,12 @@ func (r *Run) rounds(ctx context.Context, opts fleet.Options,
 	return nil
 }
 
+// start starts a fleet with the settings of the tutorial, and waits until a failover is ready.
 func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage, error) {
 	ctx, cancel := context.WithTimeout(ctx, roundLimit)
 	defer cancel()
+	opts.StandIn, opts.Unencrypted, opts.Binary = r.StandIn, r.Unencrypted, r.Binary
+	opts.Topology.Server.Flavor = r.Flavor
 	f, err := fleet.Start(ctx, l, opts)
 	if err != nil {
 		return nil, err
@@ -76,7 +78,18 @@ func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage
 	}
 	r.Servers, r.Proxies = f.DB.Primary().Flavor().String()+" "+version["v"], f.ProxyKind()
 	r.Progress("started: %s, proxies: %s", r.Servers, r.Proxies)
-	return &stage{Run: r, f: f}, nil
+	want := model.ReadyWithoutLoss
+	if r.acceptsLoss || !opts.Topology.Server.SemiSync {
+		want = model.ReadyWithLoss
+	}
+	return &stage{Run: r, f: f}, lab.Eventually(ctx, "a failover is "+string(want), pace, func() (bool, string) {
+		status, err := f.Status(ctx)
+		if err != nil {
+			return false, err.Error()
+		}
+		readiness := status.Clusters[0].Readiness
+		return readiness.Level == want, readiness.Message
+	})
 }
 
 func (s *stage) round(ctx context.Context, i int, play func(context.Context, *stage, int) error) error {

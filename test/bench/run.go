@@ -42,8 +42,9 @@ type Run struct {
 	Unencrypted bool   // the sidecars speak without encryption
 	Binary      string // the remora program; empty: it is built
 
-	opts     Options
-	hasReads bool // a long read runs on each server
+	opts        Options
+	hasReads    bool // a long read runs on each server
+	acceptsLoss bool // the measurement has a setting with which a failover can lose transactions
 }
 
 // Progress prints a progress message.

@@ -22,6 +22,7 @@ const paceTrigger = "CREATE TRIGGER lab.pace%d BEFORE UPDATE ON lab.sbtest%[1]d 
 
 // throttledSwitchovers runs each round on new servers, because the other replica stays behind.
 func throttledSwitchovers(ctx context.Context, r *Run) error {
+	r.acceptsLoss = true // statements in the binary log can give a replica other rows
 	spec := busySetup{}.servers(r.Flavor)
 	spec.Server.Appliers = 0
 	spec.Server.ExtraArgs = append(spec.Server.ExtraArgs, "--binlog-format=STATEMENT", "--loose-replica-parallel-workers=1")
@@ -29,7 +30,7 @@ func throttledSwitchovers(ctx context.Context, r *Run) error {
 		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*roundLimit)
 			defer cancel()
-			in, err := install(ctx, r, l, r.Binary, spec)
+			in, err := install(ctx, r, l, spec)
 			if err != nil {
 				return err
 			}
@@ -73,9 +74,7 @@ func (in *installation) switchOverThrottled(ctx context.Context, r *Run) error {
 		})
 	}
 	err = wait(ctx, warmUp)
-	began := time.Now()
-	pause, switchErr := switchOverWith(ctx, in, "--throttle")
-	took := time.Since(began)
+	pause, took, switchErr := in.switchOver(ctx, "--throttle")
 	err = cmp.Or(err, switchErr, wait(ctx, time.Second))
 	stop()
 	ended.Wait()
@@ -86,7 +85,7 @@ func (in *installation) switchOverThrottled(ctx context.Context, r *Run) error {
 	before, _ := readIntervals(all, 1, warmUp)
 	during, longest := readIntervals(all, warmUp, warmUp+took+time.Second)
 	r.AddTime("command", took)
-	r.AddTime("longest statement or transaction", max(longest, pause.Duration()))
+	r.AddTime("longest statement or transaction", max(longest, pause))
 	r.Add("transactions a second before", "", before)
 	r.Add("transactions a second meanwhile", "", during)
 	r.Count("errors", strings.Count(all, "FATAL"))

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -34,6 +35,7 @@ type install struct {
 	clients  []*api.Client
 	urls     []string // of the APIs
 	http     *http.Client
+	env      []string // of the sidecars
 
 	stopWrites func()
 	routedIn   time.Duration // from the first sidecar's start until all clusters were routed
@@ -126,19 +128,20 @@ func (in *install) startSidecars(ctx context.Context) error {
 		fmt.Fprintf(&clusters, "  %s: {seeds: [%s]%s}\n", c.Name, strings.Join(seeds, ", "), groups)
 	}
 	secret := ""
-	if os.Getenv("REMORA_LAB_PLAIN") == "" && !in.opts.Early {
+	if os.Getenv("REMORA_LAB_PLAIN") == "" {
 		secret = access.NewSecret()
 	}
 	if err := in.connect(secret); err != nil {
 		return err
 	}
+	in.env = slices.Concat([]string{"REMORA_PASSWORD=endpoint", "REMORA_SECRET=" + secret,
+		"REMORA_PROXYSQL_PASSWORD=" + lab.AdminUser.Password}, in.opts.Env)
 	in.opts.say("starting %d sidecars, encryption between them: %t", in.opts.Sidecars, secret != "")
 	for i := range in.opts.Sidecars {
 		name := fmt.Sprintf("node%d", i+1)
 		p, err := in.lab.Sidecar(ctx, lab.SidecarOptions{
 			Name: name, Binary: in.opts.Binary, Config: in.config(i, secret != "", nodes.String(), clusters.String()),
-			Env: append([]string{"REMORA_PASSWORD=endpoint", "REMORA_SECRET=" + secret, "REMORA_PROXYSQL_PASSWORD=" +
-				lab.AdminUser.Password}, in.opts.Env...),
+			Env: in.env,
 		})
 		if err != nil {
 			return fmt.Errorf("start sidecar %s: %w", name, err)
@@ -183,10 +186,6 @@ func (in *install) config(i int, encrypted bool, nodes, clusters string) string 
 	// These do not affect the measured values. An election on the overloaded host would distort the
 	// figures.
 	const raft = "raft: {election_timeout: 2s}\nlease: {report_interval: 500ms, ttl: 10s}\n"
-	maxAge := "max_age"
-	if in.opts.Early {
-		maxAge = "fresh"
-	}
 	policy := strings.ReplaceAll(strings.TrimSpace(in.opts.Policy), "\n", "\n  ")
 	if !strings.Contains(policy, "durability:") {
 		policy = "durability: async\n  " + policy
@@ -200,11 +199,12 @@ nodes:
   replication_user: repl
   replication_password: {env: REMORA_PASSWORD}
 %s%slog: {level: info}
+api: {orchestrator: read_only}
 policy:
-  detection: {interval: %s, timeout: %s, %s: %s}
+  detection: {interval: %s, timeout: %s, max_age: %s}
   %s
 clusters:
-%s`, i+1, in.dataDir(i), nodes, proxy, raft, in.opts.Interval, in.opts.Timeout, maxAge, 4*in.opts.Interval,
+%s`, i+1, in.dataDir(i), nodes, proxy, raft, in.opts.Interval, in.opts.Timeout, 4*in.opts.Interval,
 		policy, clusters)
 }
 
@@ -214,10 +214,6 @@ func (in *install) dataDir(i int) string {
 
 // awaitRoutes waits until every cluster has a route, and with proxies until each has applied it.
 func (in *install) awaitRoutes(ctx context.Context) error {
-	if in.opts.Early {
-		_, err := in.routedAgain(ctx, time.Now())
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	// With thousands of clusters, even the overview slows the leader down.

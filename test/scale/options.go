@@ -20,7 +20,6 @@ type Options struct {
 	Policy   string        // YAML put under the top level's `policy:`
 	StandIn  bool          // use the stand-in even if ProxySQL is installed
 	Binary   string        // the remora program; built when empty
-	Early    bool          // Binary is the commit e011c93, which has no encryption and another API
 	Env      []string      // added to the sidecars'
 	Out      io.Writer     // receives progress messages
 }

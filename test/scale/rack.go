@@ -64,19 +64,6 @@ func KillPrimaries(ctx context.Context, l *lab.Lab, opts Options) (r *Report, er
 	return r, nil
 }
 
-// TimeFailovers is [KillPrimaries] for any version. It returns the time of each cluster.
-func TimeFailovers(ctx context.Context, l *lab.Lab, opts Options) (back []time.Duration, err error) {
-	in, err := start(ctx, l, opts.withDefaults(100, 0), true)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, in.close()) }()
-	if err := pause(ctx, settling); err != nil {
-		return nil, err
-	}
-	return in.killPrimaries(ctx)
-}
-
 func (in *install) killPrimaries(ctx context.Context) ([]time.Duration, error) {
 	in.opts.say("killing the primaries of all %d clusters", in.opts.Clusters)
 	struck := time.Now()

@@ -2,9 +2,6 @@ package scale
 
 import (
 	"context"
-	"fmt"
-	"io"
-	"net/http"
 	"regexp"
 	"strconv"
 	"time"
@@ -37,7 +34,7 @@ func (in *install) scrape(ctx context.Context, r *Report) error {
 				return
 			case <-time.After(leaseInterval):
 			}
-			text, err := in.metrics(ctx, follower)
+			text, err := in.get(ctx, follower, "/metrics")
 			if err != nil {
 				watched <- err
 				return
@@ -52,7 +49,7 @@ func (in *install) scrape(ctx context.Context, r *Report) error {
 	size := 0
 	for range scrapes {
 		began := time.Now()
-		text, err := in.metrics(ctx, leader)
+		text, err := in.get(ctx, leader, "/metrics")
 		if err != nil {
 			return err
 		}
@@ -66,21 +63,4 @@ func (in *install) scrape(ctx context.Context, r *Report) error {
 	r.add("size of the answer", megabytes(int64(size)), "MB")
 	r.add("least time left of a follower's lease meanwhile", least.Seconds(), "s")
 	return nil
-}
-
-// metrics reads the metrics of a sidecar.
-func (in *install) metrics(ctx context.Context, i int) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, in.urls[i]+"/metrics", nil)
-	if err != nil {
-		return nil, err
-	}
-	res, err := in.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", req.URL, res.Status)
-	}
-	return io.ReadAll(res.Body)
 }
