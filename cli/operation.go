@@ -110,8 +110,8 @@ func findOperation(ctx context.Context, f *fleet, args []string) (op model.Opera
 		return op, err
 	}
 	cluster := name
-	if n := strings.LastIndex(name, "-op"); n > 0 && len(name) > n+3 && strings.Trim(name[n+3:], "0123456789") == "" {
-		cluster = name[:n]
+	if before, n, _ := strings.CutLast(name, "-op"); before != "" && n != "" && strings.Trim(n, "0123456789") == "" {
+		cluster = before
 	}
 	list, err := api.ListOperations.Send(ctx, f.ask("operations of "+cluster), cluster)
 	switch notable := list.Notable(time.Now()); {

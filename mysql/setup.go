@@ -104,8 +104,8 @@ func (a *actor) privilegedAccounts(ctx context.Context) (list []model.Privileged
 	}
 	for _, row := range direct {
 		name := strings.TrimSuffix(strings.TrimPrefix(strings.Clone(row["grantee"]), "'"), "'")
-		if at := strings.LastIndex(name, "'@'"); at >= 0 {
-			list = append(list, model.PrivilegedAccount{User: name[:at], Host: name[at+len("'@'"):],
+		if user, host, isAccount := strings.CutLast(name, "'@'"); isAccount {
+			list = append(list, model.PrivilegedAccount{User: user, Host: host,
 				Privilege: strings.Clone(row["privilege"])})
 		}
 	}

@@ -20,13 +20,16 @@ jobs:
       matrix:
         command: [bash .ci/run, make test-release]
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # the tests create network namespaces, disks and a Debian root
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@2028fbc5c25fe9cf00d9f06a71cc4710d4507903 # v6.0.0
+        with:
+          node-version: "26"
       - run: ${{ matrix.command }}
 
   # The other jobs use a simulator of ProxySQL. This job has not run yet.
@@ -39,7 +42,7 @@ jobs:
       matrix:
         series: ["2.7", "3.0"]
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
@@ -49,6 +52,9 @@ jobs:
       - uses: ./.github/actions/proxysql
         env:
           REMORA_PROXYSQL_SERIES: ${{ matrix.series }}
+      - uses: actions/setup-node@2028fbc5c25fe9cf00d9f06a71cc4710d4507903 # v6.0.0
+        with:
+          node-version: "26"
       - run: make test
       - run: make test-all ONLY=integrations,fleets-mariadb
 
@@ -67,7 +73,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: kind create cluster --wait 5m
       - name: Build and load two versions
@@ -90,7 +96,7 @@ jobs:
       matrix:
         flavor: [mariadb, mysql]
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
@@ -98,6 +104,9 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/proxysql
+      - uses: actions/setup-node@2028fbc5c25fe9cf00d9f06a71cc4710d4507903 # v6.0.0
+        with:
+          node-version: "26"
       - run: make soak FOR=1h FLAVOR=${{ matrix.flavor }}
 
   release:
@@ -119,7 +128,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false # a release uses nothing that another job has stored
       - name: Check the name of the tag

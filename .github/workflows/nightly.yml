@@ -13,7 +13,7 @@ jobs:
   stages:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
@@ -40,7 +40,7 @@ jobs:
           - stage: adapters-8.0
           - stage: main-job-8.0
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init # the tests create network namespaces and disks
     env:
       REMORA_LOGS: /tmp/remora-logs
@@ -51,6 +51,9 @@ jobs:
           fetch-depth: 0 # the stage upgrade builds earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: ./.github/actions/proxysql
+      - uses: actions/setup-node@2028fbc5c25fe9cf00d9f06a71cc4710d4507903 # v6.0.0
+        with:
+          node-version: "26"
       - run: make test-long NIGHTLY=1 ONLY="$STAGE"
         env:
           STAGE: ${{ matrix.stage }}

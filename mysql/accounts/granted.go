@@ -141,8 +141,8 @@ func (g Granted) Account(me string, r *dialect.Reading) doctor.Account {
 
 // FromCurrentUser writes an account, which the server names USER@HOST, for GRANT.
 func FromCurrentUser(me string) string {
-	if i := strings.LastIndexByte(me, '@'); i >= 0 {
-		return Name(me[:i], me[i+1:])
+	if user, host, hasHost := strings.CutLast(me, "@"); hasHost {
+		return Name(user, host)
 	}
 	return Name(me, "%")
 }

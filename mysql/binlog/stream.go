@@ -264,9 +264,9 @@ func transactionID(event *replication.BinlogEvent) (id gtid.Set, ok bool, err er
 		if event.Header.EventType == replication.ANONYMOUS_GTID_EVENT {
 			return gtid.Set{}, true, nil
 		}
-		text = mysqlGTID(e.SID, e.Tag, e.GNO)
+		text = mysqlGTID(e.SID, e.Tag.String(), e.GNO)
 	case *replication.GtidTaggedLogEvent:
-		text = mysqlGTID(e.SID, e.Tag, e.GNO)
+		text = mysqlGTID(e.SID, e.Tag.String(), e.GNO)
 	default:
 		return gtid.Set{}, false, nil
 	}

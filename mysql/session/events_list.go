@@ -45,14 +45,14 @@ func (e ScheduledEvent) String() string { return e.Database + "." + e.name }
 // the account that changes it.
 func (e ScheduledEvent) Clause() string {
 	name := "EVENT " + sqltext.QuoteName(e.Database) + "." + sqltext.QuoteName(e.name)
-	at := strings.LastIndex(e.Definer, "@")
-	if at < 0 {
+	user, host, hasDefiner := strings.CutLast(e.Definer, "@")
+	if !hasDefiner {
 		return name
 	}
-	if at == len(e.Definer)-1 { // a role of MariaDB; with an empty host it would become an account
-		return fmt.Sprintf("DEFINER=%s %s", sqltext.QuoteName(e.Definer[:at]), name)
+	if host == "" { // a role of MariaDB; with an empty host it would become an account
+		return fmt.Sprintf("DEFINER=%s %s", sqltext.QuoteName(user), name)
 	}
-	return fmt.Sprintf("DEFINER=%s@%s %s", sqltext.QuoteName(e.Definer[:at]), sqltext.QuoteName(e.Definer[at+1:]), name)
+	return fmt.Sprintf("DEFINER=%s@%s %s", sqltext.QuoteName(user), sqltext.QuoteName(host), name)
 }
 
 // ListEvents reads all events. Without the privilege EVENT, the server returns none.

@@ -1,5 +1,5 @@
 // The actions of the UI, who may start them, and the buttons that open their dialogs.
-import { createContext, type ComponentChildren, type JSX } from 'preact';
+import { createContext, type ComponentChildren, type JSX, type TargetedMouseEvent } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Route } from './api';
 
@@ -77,7 +77,7 @@ export function ActionButton({
 }: Action & { children: ComponentChildren }): JSX.Element | undefined {
   const { isCurrent } = useContext(Acting);
   const open = useAction(kind);
-  const click = (event: JSX.TargetedMouseEvent<HTMLButtonElement>): void => {
+  const click = (event: TargetedMouseEvent<HTMLButtonElement>): void => {
     event.currentTarget.closest<HTMLElement>('[popover]')?.hidePopover();
     open?.(details);
   };

@@ -49,7 +49,7 @@ export function Dialog(props: Props): JSX.Element {
   const shown = useRef(props);
   if (!isLocked) shown.current = props;
   const change = usePlanChange(shown.current.preview);
-  const control = useRef<AbortController>();
+  const control = useRef<AbortController>(undefined);
   useEffect(() => () => control.current?.abort(), []);
   const hasPlan = !!preview.data && !preview.loading && !preview.error;
   const isReady = !!run && hasPlan && isCurrent && !isLocked && !change.isRecent;
@@ -188,7 +188,7 @@ function usePlanChange({ data, error, loading }: Preview<unknown>): {
   accept(): void; // the person has seen the present plan
   forget(): void; // the person has asked for another one
 } {
-  const seen = useRef<string>();
+  const seen = useRef<string>(undefined);
   const [count, setCount] = useState(0); // of the changes
   const [isRecent, setRecent] = useState(false);
   const plan = !error ? data?.plan : error instanceof ApiError && error.status === 409 ? 'refused' : undefined;

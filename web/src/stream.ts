@@ -59,7 +59,7 @@ export function openStream(path: () => string, on: Handlers): { stop(): void } {
     if (!response.ok || !response.body) await fail(response);
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     let answered = false;
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       // A stream ends after one event if there is no leader, and breaks if the leader changes or
       // fails. Only the next request shows whether this node still answers.
       const { done, value } = await reader.read().catch(() => ({ done: true, value: '' }));

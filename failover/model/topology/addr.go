@@ -63,9 +63,9 @@ func parseAnyLength(s string) (Addr, error) {
 	if err != nil {
 		// 2001:db8::1:3306 is a valid IPv6 address, but the user probably means port 3306 of
 		// 2001:db8::1.
-		if i := strings.LastIndex(s, ":"); i > 0 && isPort(s[i+1:]) && net.ParseIP(s[:i]) != nil {
+		if ip, last, _ := strings.CutLast(s, ":"); isPort(last) && net.ParseIP(ip) != nil {
 			return "", fmt.Errorf("address %q is ambiguous: use [%s]:%s if the last part is a port, otherwise [%s]:%d", s,
-				s[:i], s[i+1:], s, DefaultPort)
+				ip, last, s, DefaultPort)
 		}
 		host, port = strings.Trim(s, "[]"), strconv.Itoa(DefaultPort)
 		if strings.Contains(host, ":") && net.ParseIP(host) == nil {

@@ -43,12 +43,12 @@ func (c Coordinates) Compare(o Coordinates) gtid.Order {
 
 // file splits "binlog.000003" into its name and number.
 func (c Coordinates) file() (name string, number uint64, ok bool) {
-	dot := strings.LastIndexByte(c.File, '.')
-	if dot < 0 {
+	name, digits, hasDot := strings.CutLast(c.File, ".")
+	if !hasDot {
 		return "", 0, false
 	}
-	number, err := strconv.ParseUint(c.File[dot+1:], 10, 64)
-	return c.File[:dot], number, err == nil
+	number, err := strconv.ParseUint(digits, 10, 64)
+	return name, number, err == nil
 }
 
 // ReceivedPosition returns the position in the source's binary log up to which a replica without
