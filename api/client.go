@@ -165,8 +165,7 @@ func (c *Client) Do(ctx context.Context, method, path string, in, out any) error
 	what := fmt.Sprintf("%s %s%s", method, c.name, path)
 	res, err := c.send(ctx, method, path, in, "application/json")
 	if err != nil {
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err // u repeats the method and the address
 		}
 		return fmt.Errorf("%s: %w", what, err)

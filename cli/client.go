@@ -300,15 +300,13 @@ func (e *unansweredError) note(node string, err error) (doubt bool) {
 }
 
 func (t attempt) why() string {
-	var answer *api.Error
-	if errors.As(t.err, &answer) {
+	if answer, ok := errors.AsType[*api.Error](t.err); ok {
 		return answer.ErrorReply.Error
 	}
 	if errors.Is(t.err, context.DeadlineExceeded) {
 		return "timed out"
 	}
-	var op *net.OpError
-	if errors.As(t.err, &op) {
+	if op, ok := errors.AsType[*net.OpError](t.err); ok {
 		return topology.ErrorText(op)
 	}
 	return topology.ErrorText(t.err)

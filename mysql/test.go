@@ -103,10 +103,9 @@ func (s *Servers) noteAccounts(addr topology.Addr, passwords []password) bool {
 
 // refusedLogIn returns why a server refuses an account; empty for other errors.
 func refusedLogIn(err error) string {
-	var unknown *login.Refusal
 	switch client.ErrorNumber(err) {
 	case 0:
-		if !errors.As(err, &unknown) {
+		if _, ok := errors.AsType[*login.Refusal](err); !ok {
 			return ""
 		}
 	case client.TooManyConnections, client.TooManyUserConnections, client.ShuttingDown, client.NotReady:

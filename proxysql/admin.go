@@ -260,8 +260,7 @@ var errNoConnection = errors.New("the connection was already lost")
 // explain names the failed statement. Unless the admin interface returned the error, it closes the
 // connection, because the statement may still be running there.
 func (a *Admin) explain(name string, err error) error {
-	var refusal *mysql.MySQLError
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		kind := ErrRefused
 		if a.conn == nil && refusal.Number == accessDenied {
 			kind = ErrLoginRefused

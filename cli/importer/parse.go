@@ -42,8 +42,7 @@ func (s *source) fail(offset int, format string, args ...any) {
 
 func parse(file string, raw []byte) *source {
 	s := &source{file: file, raw: raw}
-	var syntax *json.SyntaxError
-	if errors.As(json.Unmarshal(raw, new(json.RawMessage)), &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(raw, new(json.RawMessage))); ok {
 		if at := int(syntax.Offset) - 1; at >= 0 && at < len(raw) && raw[at] == 0 {
 			s.fail(at, "%v", textfile.ErrNotText)
 		}

@@ -158,8 +158,7 @@ func canonical(name string) string {
 // quotes.
 func messageOf(err error) string {
 	text := err.Error()
-	var answered *api.Error
-	if errors.As(err, &answered) {
+	if answered, ok := errors.AsType[*api.Error](err); ok {
 		text = answered.ErrorReply.Error
 	}
 	switch {

@@ -56,8 +56,7 @@ func (s *stream) decode(data []byte) (_ *replication.BinlogEvent, err error) {
 		data[eventKind] = byte(plain)
 	}
 	event, err := s.parser.Parse(data)
-	var bad *replication.EventError
-	if errors.As(err, &bad) { // its text contains the whole event
+	if bad, ok := errors.AsType[*replication.EventError](err); ok { // its text contains the whole event
 		return nil, fmt.Errorf("%w: cannot parse the %s that ends at position %d", sqltext.ErrMalformed, bad.Header.EventType,
 			bad.Header.LogPos)
 	}

@@ -230,8 +230,7 @@ func (d *delivery) deliver(ctx context.Context, l Ledger, x *event.Event) bool {
 		}
 		// A random time, so that the receivers of many fleets do not get all requests at once.
 		wait := pause/2 + rand.N(pause) //nolint:gosec // it only spreads the load
-		var answer *statusError
-		if errors.As(err, &answer) {
+		if answer, ok := errors.AsType[*statusError](err); ok {
 			wait = max(wait, min(answer.after, lastRetry))
 		}
 		async.Sleep(ctx, wait)

@@ -166,8 +166,7 @@ func (w *Webhook) send(ctx context.Context, client *http.Client, x *event.Event)
 	}
 	answer, err := client.Do(r)
 	if err != nil {
-		var u *url.Error
-		if errors.As(err, &u) {
+		if u, ok := errors.AsType[*url.Error](err); ok {
 			err = u.Err
 		}
 		return fmt.Errorf("%.*s", maxError, w.withoutSecrets(r.URL, err.Error())) // it may quote an invalid answer

@@ -147,8 +147,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 		reply.Decision, err = ctl.launch(ctx, c, v.Decision)
 	}
 	if err != nil {
-		var refused *ledger.RefusedError
-		if errors.As(err, &refused) {
+		if _, ok := errors.AsType[*ledger.RefusedError](err); ok {
 			return reply, &api.RefusedError{Message: err.Error()}
 		}
 		return reply, err

@@ -249,8 +249,7 @@ func (t *tally) started() bool {
 // judge compares the results of the clients with the rows on the primary.
 func (t *tally) judge(ctx context.Context, m Manager) (Row, error) {
 	row := Row{Client: t.client.name, State: t.client.state, Writes: len(t.writes)}
-	var missing *missingError
-	if errors.As(t.ended, &missing) {
+	if missing, ok := errors.AsType[*missingError](t.ended); ok {
 		row.Missing = missing.Error()
 		return row, nil
 	}

@@ -133,8 +133,7 @@ func (f *Fleet) rejoin(ctx context.Context, r model.RejoinRequest) error {
 }
 
 func refusals(err error) error {
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		for _, r := range e.Refusals {
 			err = fmt.Errorf("%w\n  %s", err, r)
 		}

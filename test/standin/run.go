@@ -245,8 +245,7 @@ func (s *session) dial(b *backend, set *settings) error {
 }
 
 func code(err error) uint16 {
-	var refusal *wire.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
 		return refusal.Code
 	}
 	const cannotConnect = 2002
@@ -254,8 +253,7 @@ func code(err error) uint16 {
 }
 
 func connectFailure(s *server, err error) error {
-	var refusal *wire.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
 		return refusal
 	}
 	return &wire.Error{Code: code(err), State: "HY000",
@@ -265,8 +263,7 @@ func connectFailure(s *server, err error) error {
 // explain tells the client why there was no connection; an error that is none of the
 // server's ends the session.
 func (s *session) explain(err error) error {
-	var refusal *wire.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
 		return s.fail(refusal)
 	}
 	return err
