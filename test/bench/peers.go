@@ -92,11 +92,13 @@ func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
 func (c contest) play(ctx context.Context, r *Run, l *lab.Lab, t *contestant) (err error) {
 	proxies := xslices.Map(t.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })
 	if c.hasWebsites {
-		if t.editors, err = startWebsites(ctx, l, proxies); err != nil {
+		t.editors, err = startWebsites(ctx, l, proxies)
+		if err != nil {
 			return err
 		}
 	}
-	if t.load, err = l.Load(ctx, lab.LoadOptions{Writers: 9, Pace: pace, Hosts: t.nodes, Addrs: proxies}); err != nil {
+	t.load, err = l.Load(ctx, lab.LoadOptions{Writers: 9, Pace: pace, Hosts: t.nodes, Addrs: proxies})
+	if err != nil {
 		return err
 	}
 	for _, e := range c.events {

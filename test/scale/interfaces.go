@@ -27,7 +27,7 @@ const repeats = 5
 var (
 	commands = []string{"version", "status", "status --json", "status {cluster}", "topology {cluster}", "doctor",
 		"doctor {cluster}", "events", "recovery list", "recovery show {id}", "recovery show {id} --report", "server list",
-		"node list", "operation list", "rescued list", "kv show", "config export", "config show", "config diff {config}",
+		"node list", "operation list {cluster}", "rescued list", "config export", "config show", "config diff {config}",
 		"cluster snapshot {cluster}", "sql SELECT/**/COUNT(*)FROM/**/recoveries", "server tag {cluster} {server} rack=1",
 		"switchover {cluster} --dry-run", "switchover {cluster}"}
 	paths = []string{"/v1/health", "/v1/status", "/v1/fleet", "/v1/nodes", "/v1/config", "/v1/doctor", "/v1/events",
