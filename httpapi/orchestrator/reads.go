@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
@@ -50,17 +52,25 @@ func (cl *cluster) find(a topology.Addr) *Instance {
 	return i
 }
 
-func (c *call) loadAll() (list []*cluster, _ error) {
+func (c *call) loadAll() ([]*cluster, error) {
+	const atOnce = 16 // on a follower, each cluster costs a round trip to the leader
 	config, err := api.GetConfig.Send(c.ctx, c.client)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(config.Clusters)) {
-		cl, err := c.load(name)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, cl)
+	list := make([]*cluster, len(config.Clusters))
+	loading, ctx := errgroup.WithContext(c.ctx)
+	loading.SetLimit(atOnce)
+	each := *c
+	each.ctx = ctx
+	for n, name := range slices.Sorted(maps.Keys(config.Clusters)) {
+		loading.Go(func() (err error) {
+			list[n], err = each.load(name)
+			return err
+		})
+	}
+	if err := loading.Wait(); err != nil {
+		return nil, err
 	}
 	return list, nil
 }

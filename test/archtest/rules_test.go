@@ -108,7 +108,10 @@ var rules = []rule{
 	{pkg: "kv", imports: "failover/model/topology internal/dial"},
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async internal/dial doctor kv " +
 		"github.com/go-zookeeper/zk", tests: "test/fakeserver"},
-	{pkg: "httpapi/orchestrator", imports: model + "api failover/assess failover/replication/moves internal/async"},
+	{
+		pkg:     "httpapi/orchestrator",
+		imports: model + "api failover/assess failover/replication/moves internal/async golang.org/x/sync",
+	},
 	{pkg: "cli/tables", imports: model + "api api/event modernc.org/libc modernc.org/sqlite"},
 	{
 		pkg:     "kv/consul",

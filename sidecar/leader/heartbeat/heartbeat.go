@@ -154,37 +154,42 @@ func (h *Heartbeats) Run(ctx context.Context) {
 			async.Sleep(ctx, h.period())
 			continue
 		}
-		seen := h.Survey.InputOf(h.Cluster, nil, nil, nil)
-		seen.Heartbeats = h.Measured()
-		c := assess.Of(&seen)
-		plan := diagnosis.PlanHeartbeat(c)
-		if h.Survey.Shared() {
-			plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
-		}
-		if primary := c.Snapshot.Route.Writer; primary != h.now.Primary || !c.Site.State.MayWrite() {
-			h.now, h.rows, h.proofOf, h.retryAt = model.Heartbeats{Primary: primary}, model.HeartbeatRows{}, 0, time.Time{}
-		}
-		h.readReplicas(ctx, c, plan)
-		h.Trend.noteLags(time.Now(), c)
-		h.inspect(ctx, plan.Blocked)
-		h.publish()
-		switch err := h.watchClients(ctx, plan.Watched); {
-		case plan.Primary != "":
-			h.write(ctx, plan, c.Snapshot.Route.Epoch)
-		case errors.Is(err, mysql.ErrCannotCommit):
-			h.checkStall(ctx, time.Now(), err)
-		case err == nil: // after a failed reading, a stall stays until it is too old
-			h.now.Stall = nil
-		}
-		h.publish()
-		h.Servers.CloseHeartbeatSessions(c.Snapshot.Route.Servers...)
-		h.Follow(h.Raft.State().Clusters[h.Cluster].Route.Writer)
+		h.beat(ctx)
 		if h.now.Stall != nil {
 			async.Await(ctx, nil, h.asked, min(measureEvery, h.period()))
 		} else {
 			async.Await(ctx, nil, h.asked, h.period())
 		}
 	}
+}
+
+// beat makes one measurement. It needs a large stack, which the runtime frees while Run waits.
+func (h *Heartbeats) beat(ctx context.Context) {
+	seen := h.Survey.InputOf(h.Cluster, nil, nil, nil)
+	seen.Heartbeats = h.Measured()
+	c := assess.Of(&seen)
+	plan := diagnosis.PlanHeartbeat(c)
+	if h.Survey.Shared() {
+		plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
+	}
+	if primary := c.Snapshot.Route.Writer; primary != h.now.Primary || !c.Site.State.MayWrite() {
+		h.now, h.rows, h.proofOf, h.retryAt = model.Heartbeats{Primary: primary}, model.HeartbeatRows{}, 0, time.Time{}
+	}
+	h.readReplicas(ctx, c, plan)
+	h.Trend.noteLags(time.Now(), c)
+	h.inspect(ctx, plan.Blocked)
+	h.publish()
+	switch err := h.watchClients(ctx, plan.Watched); {
+	case plan.Primary != "":
+		h.write(ctx, plan, c.Snapshot.Route.Epoch)
+	case errors.Is(err, mysql.ErrCannotCommit):
+		h.checkStall(ctx, time.Now(), err)
+	case err == nil: // after a failed reading, a stall stays until it is too old
+		h.now.Stall = nil
+	}
+	h.publish()
+	h.Servers.CloseHeartbeatSessions(c.Snapshot.Route.Servers...)
+	h.Follow(h.Raft.State().Clusters[h.Cluster].Route.Writer)
 }
 
 // inspectEvery limits the readings of the process list, because they cost a server time.
