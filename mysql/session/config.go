@@ -143,10 +143,9 @@ func (t TLS) config() (conf *tls.Config, fallback bool, err error) {
 	switch t.Mode {
 	case "", TLSOff:
 		return nil, false, nil
-	case TLSPreferred:
-		conf.InsecureSkipVerify, fallback = true, true
-	case TLSRequired:
-		conf.InsecureSkipVerify = true
+	case TLSPreferred, TLSRequired:
+		conf.InsecureSkipVerify = true //nolint:gosec // these modes only encrypt, as in MySQL's client
+		fallback = t.Mode == TLSPreferred
 	case TLSVerify:
 	default:
 		return nil, false, fmt.Errorf("mysql.tls.mode is %q; use off, preferred, required or verify", t.Mode)

@@ -96,7 +96,6 @@ func (n *Node) handOver(ctx context.Context) {
 			others = append(others, s.ID)
 		}
 	}
-	//nolint:gosec // the order does not matter
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	for _, id := range others {
 		if n.TransferLeadership(ctx, string(id)) == nil || ctx.Err() != nil {
