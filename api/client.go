@@ -269,3 +269,12 @@ func (c *Client) readStream(ctx context.Context, path string, do func(event stri
 	}
 	return fmt.Errorf("%s: %w: %w", c.name, ErrConnectionClosed, cmp.Or(lines.Err(), io.EOF))
 }
+
+// StatusOf returns the status of the sidecars and of some clusters. Without names, it has all.
+func (c *Client) StatusOf(ctx context.Context, clusters ...string) (s Status, err error) {
+	t := GetStatus.at()
+	if len(clusters) > 0 {
+		t = t.withQuery(url.Values{"cluster": clusters}.Encode())
+	}
+	return s, c.call(ctx, t, nil, &s)
+}

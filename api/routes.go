@@ -19,7 +19,7 @@ var (
 	LogOut = action(Endpoint{Pattern: "DELETE /v1/session",
 		Summary: "Log out"})
 	GetStatus = query[Status](Endpoint{Pattern: "GET /v1/status", Role: "read",
-		Summary: "Show all sidecars and clusters"})
+		Summary: "Show all sidecars, and all clusters or the named ones", Query: "cluster"})
 	GetFleet = query[Fleet](Endpoint{Pattern: "GET /v1/fleet", Role: "read",
 		Summary: "Show one row for each cluster"})
 	RunDoctor = query[diagnostics.Report](Endpoint{Pattern: "GET /v1/doctor", Role: "read",

@@ -76,9 +76,19 @@ func (n *fakeNode) Routes() []server.Route {
 
 func (n *fakeNode) Name() string           { return n.name }
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
-func (n *fakeNode) Status() api.Status     { return n.status }
-func (n *fakeNode) Unreadable() error      { return n.unreadable }
-func (n *fakeNode) Health() (_, _ error)   { return nil, nil }
+
+func (n *fakeNode) Status(clusters ...string) api.Status {
+	s := n.status
+	if len(clusters) > 0 {
+		s.Clusters = slices.DeleteFunc(slices.Clone(s.Clusters), func(c api.ClusterStatus) bool {
+			return !slices.Contains(clusters, c.Name)
+		})
+	}
+	return s
+}
+
+func (n *fakeNode) Unreadable() error    { return n.unreadable }
+func (n *fakeNode) Health() (_, _ error) { return nil, nil }
 func (n *fakeNode) Cluster(name string) (api.ClusterStatus, error) {
 	for _, c := range n.status.Clusters {
 		if c.Name == name {

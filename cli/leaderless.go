@@ -35,9 +35,9 @@ func (a *nodeAnswer) isFromLeader() bool {
 }
 
 // statusOf returns the status from the leader. If no leader answers, it asks all sidecars, and
-// combines what each one knows of itself.
-func statusOf(ctx context.Context, f *fleet) (api.Status, error) {
-	answers := askStatus(ctx, f, f.nodes)
+// combines what each one knows of itself. With names, the sidecars can leave out other clusters.
+func statusOf(ctx context.Context, f *fleet, clusters ...string) (api.Status, error) {
+	answers := askStatus(ctx, f, f.nodes, clusters)
 	if n := len(answers); n > 0 && answers[n-1].isFromLeader() {
 		return answers[n-1].status, nil
 	}
@@ -51,7 +51,7 @@ func statusOf(ctx context.Context, f *fleet) (api.Status, error) {
 			}
 		}
 	}
-	answers = append(answers, askStatus(ctx, f, others)...)
+	answers = append(answers, askStatus(ctx, f, others, clusters)...)
 	if n := len(answers); n > 0 && answers[n-1].isFromLeader() {
 		return answers[n-1].status, nil
 	}
@@ -70,7 +70,7 @@ func statusOf(ctx context.Context, f *fleet) (api.Status, error) {
 
 // askStatus asks the sidecars one after the other until the leader has answered. If a sidecar is
 // slow, it asks the next one at the same time.
-func askStatus(ctx context.Context, f *fleet, nodes []string) (list []nodeAnswer) {
+func askStatus(ctx context.Context, f *fleet, nodes, clusters []string) (list []nodeAnswer) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	answers, waiting := make(chan nodeAnswer, len(nodes)), 0
@@ -81,7 +81,7 @@ func askStatus(ctx context.Context, f *fleet, nodes []string) (list []nodeAnswer
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, f.timeout)
 				defer cancel()
-				s, err := api.GetStatus.Send(ctx, f.client(node))
+				s, err := f.client(node).StatusOf(ctx, clusters...)
 				answers <- nodeAnswer{node, s, err}
 			}()
 			next, waiting, patience = next+1, waiting+1, time.After(askNext)

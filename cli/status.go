@@ -57,7 +57,10 @@ func statusCode(s *api.Status) error {
 
 // clusterStatus returns the status of the fleet. If a cluster is named, it omits the others.
 func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, error) {
-	s, err := statusOf(ctx, f)
+	s, err := statusOf(ctx, f, name...)
+	if err == nil && len(name) > 0 && len(s.Clusters) == 0 { // the error lists the other clusters
+		s, err = statusOf(ctx, f)
+	}
 	if err != nil || len(name) == 0 {
 		return s, err
 	}

@@ -91,3 +91,14 @@ func TestTheStatusNamesDataCenters(t *testing.T) {
 		}
 	})
 }
+
+func TestTheStatusHasOnlyTheNamedClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFollower()
+		for name, want := range map[string]int{"main": 1, "other": 0} {
+			if s := f.Status(name); len(s.Clusters) != want || len(s.Nodes) == 0 {
+				t.Errorf("%s: %d clusters and %d nodes", name, len(s.Clusters), len(s.Nodes))
+			}
+		}
+	})
+}

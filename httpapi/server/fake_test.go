@@ -103,7 +103,7 @@ func (n *fakeNode) Name() string { return n.name }
 
 func (n *fakeNode) Leader() (string, bool) { return n.leader, n.leads }
 
-func (n *fakeNode) Status() api.Status { _ = n.note("status"); return n.status }
+func (n *fakeNode) Status(...string) api.Status { _ = n.note("status"); return n.status }
 
 func (n *fakeNode) Unreadable() error { return n.unreadable }
 

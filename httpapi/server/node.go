@@ -38,8 +38,9 @@ type Queries interface {
 	// cluster. Both are empty for an unknown server.
 	RouteOf(instance topology.Addr) (topology.Route, error)
 	ClusterOf(instance topology.Addr) string
-	// Status returns what this node knows of the fleet. Only the leader knows everything.
-	Status() api.Status
+	// Status returns what this node knows of the fleet. Only the leader knows everything. With names,
+	// it leaves out the other clusters.
+	Status(clusters ...string) api.Status
 	// Fleet returns the overview of all clusters. FollowFleet returns its changes, and FollowCluster
 	// those of the status of one cluster. Only the leader can do that.
 	Fleet(ctx context.Context) api.Fleet

@@ -71,7 +71,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	in := report.Incident{Recovery: rec, History: s.recoveries(r)}
-	for _, n := range s.node.Status().Nodes {
+	for _, n := range s.node.Status(rec.Intent.Cluster).Nodes {
 		if !n.Witness {
 			in.Proxies = append(in.Proxies, n.Name)
 		}

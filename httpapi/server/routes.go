@@ -70,8 +70,8 @@ func (s *server) fleetRoutes() []route {
 	node := s.node
 	return []route{
 		// Without a leader, the node answers with what it knows itself.
-		{api.GetStatus.Endpoint, s.orLocally(s.patience, handle(s, func(*http.Request, none) (any, error) {
-			return node.Status(), nil
+		{api.GetStatus.Endpoint, s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {
+			return node.Status(r.URL.Query()["cluster"]...), nil
 		}))},
 		{api.GetFleet.Endpoint, s.orStream(
 			s.orLocally(s.patience, handle(s, func(r *http.Request, _ none) (any, error) {

@@ -33,8 +33,9 @@ type Reporter struct {
 }
 
 // Status returns what this node knows. The leader knows everything that was reported. A follower
-// knows the ledger, itself and its own views of the servers, but nothing about other nodes.
-func (s *Reporter) Status() api.Status {
+// knows the ledger, itself and its own views of the servers, but nothing about other nodes. With
+// names, the status has only these clusters.
+func (s *Reporter) Status(clusters ...string) api.Status {
 	stats := s.Ports.Consensus.Stats()
 	state := s.Ports.Consensus.LastKnown()
 	st := api.Status{
@@ -68,7 +69,9 @@ func (s *Reporter) Status() api.Status {
 		}
 		st.Nodes = append(st.Nodes, ns)
 	}
-	names := s.Specs().Names()
+	names := xslices.Filter(s.Specs().Names(), func(name string) bool {
+		return len(clusters) == 0 || slices.Contains(clusters, name)
+	})
 	answers := make([]*model.Availability, len(names))
 	for i, name := range names {
 		c := s.clusterStatus(name, state.Clusters[name], t)

@@ -55,7 +55,7 @@ func StartOrchestrator(ctx context.Context, l *lab.Lab, program string, spec lab
 		return nil, err
 	}
 	config := filepath.Join(l.Dir(), "orchestrator.json")
-	values := o.config(l.Dir(), spec.Server.SemiSync)
+	values := o.config(l.Dir(), spec.Server)
 	for _, more := range settings {
 		maps.Copy(values, more)
 	}
@@ -104,7 +104,7 @@ func (o *Orchestrator) startProxies(ctx context.Context, l *lab.Lab) error {
 	return nil
 }
 
-func (o *Orchestrator) config(dir string, isSemiSync bool) map[string]any {
+func (o *Orchestrator) config(dir string, servers lab.ServerOptions) map[string]any {
 	hook := func(what string) []string {
 		command := "sh " + filepath.Join(dir, "hook.sh") + " " + what
 		for n, p := range o.list {
@@ -119,7 +119,8 @@ func (o *Orchestrator) config(dir string, isSemiSync bool) map[string]any {
 		"HostnameResolveMethod":       "none", "MySQLHostnameResolveMethod": "", "DiscoverByShowSlaveHosts": true,
 		"InstancePollSeconds": 1, "RecoveryPeriodBlockSeconds": 1, "RecoverMasterClusterFilters": []string{"*"},
 		"ApplyMySQLPromotionAfterMasterFailover": true, "DelayMasterPromotionIfSQLThreadNotUpToDate": true,
-		"DetectSemiSyncEnforcedQuery":  fmt.Sprint("SELECT ", isSemiSync),
+		"DetectSemiSyncEnforcedQuery":  fmt.Sprint("SELECT ", servers.SemiSync),
+		"UseSuperReadOnly":             servers.Flavor == lab.MySQL,
 		"PreGracefulTakeoverProcesses": hook("close"), "PostMasterFailoverProcesses": hook("open"),
 	}
 }

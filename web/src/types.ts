@@ -2994,10 +2994,12 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Show all sidecars and clusters */
+        /** Show all sidecars, and all clusters or the named ones */
         get: {
             parameters: {
-                query?: never;
+                query?: {
+                    cluster?: string;
+                };
                 header?: never;
                 path?: never;
                 cookie?: never;

@@ -316,6 +316,13 @@ func moved(c *assess.Cluster) []*assess.Server {
 	return append(c.Under(in.To), c.Server(in.To))
 }
 
+// isHandedOver reports whether a switchover has closed the primary and taken its replicas, and only
+// the new route is missing.
+func isHandedOver(c *assess.Cluster) bool {
+	isSwitching := c.Intent != nil && c.Intent.Kind == model.KindSwitchover && !c.Intent.IsReversed()
+	return isSwitching && len(moved(c)) > 0 && c.Server(c.Intent.To).Fresh()
+}
+
 // describeHold describes who has stopped or detached a replica with Remora; nil if nobody has.
 func describeHold(c *assess.Cluster, a topology.Addr) *reason.Reason {
 	m, done, undo := c.Record(a).Manual, "stopped", "remora replica start"

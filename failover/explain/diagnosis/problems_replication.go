@@ -126,7 +126,7 @@ var semiSyncProblems = []Problem{
 // notEnoughSemiSync finds a primary that certainly has too few replicas to acknowledge its commits,
 // or whose commits do not wait although semi-sync is on.
 func notEnoughSemiSync(c *assess.Cluster) []hit {
-	if !c.Primary.Fresh() {
+	if !c.Primary.Fresh() || isHandedOver(c) {
 		return nil
 	}
 	s, ready, want := c.Primary.Commits, len(c.Acknowledgers(c.PrimaryAddr)), c.WaitCount(c.Primary)
@@ -173,7 +173,9 @@ const tooFewAcknowledgers = "NotEnoughValidSemiSyncReplicasStructureWarning"
 func withoutFollowers(c *assess.Cluster) []hit {
 	t, words := tallyOf(c, c.PrimaryAddr), "none of its replicas is replicating"
 	switch {
-	case !c.Primary.Fresh() || t.running > 0 || (t.valid == 0 && t.all != 1):
+	case !c.Primary.Fresh(), isHandedOver(c):
+		return nil
+	case t.running > 0 || (t.valid == 0 && t.all != 1):
 		return nil
 	case t.valid == 0:
 		words = "its only replica is unavailable"
