@@ -156,13 +156,17 @@ func (o *Orchestrator) Servers() *lab.Topology { return o.db }
 // Proxies are those that the hooks set.
 func (o *Orchestrator) Proxies() []*lab.Proxy { return o.list }
 
-// Primary is the only server that accepts writes.
+// Primary is the server that accepts writes and has no source.
 func (o *Orchestrator) Primary(ctx context.Context) (*lab.Server, error) {
 	for _, s := range o.db.Servers {
 		if !s.Running() {
 			continue
 		}
-		if closed, err := s.Closed(ctx); err == nil && !closed {
+		closed, err := s.Closed(ctx)
+		if err != nil || closed {
+			continue
+		}
+		if source, err := s.Replica(ctx); err == nil && source == nil {
 			return s, nil
 		}
 	}

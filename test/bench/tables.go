@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ func timeCommands(ctx context.Context, r *Run, l *lab.Lab, tables int) error {
 	opts.Prepare = func(ctx context.Context, db *lab.Topology) error { return serverSize{tables: tables}.build(ctx, r, db) }
 	s, err := r.start(ctx, l, opts)
 	if err != nil {
+		return err
+	}
+	if err := cmp.Or(wait(ctx, rest), s.f.Converged(ctx)); err != nil {
 		return err
 	}
 	remora := applications.Remora{Fleet: s.f}
