@@ -247,9 +247,9 @@ func sentences(t *testing.T) (list []string) {
 			add(m[1])
 		}
 	}
-	for _, dir := range []string{"failover/assess", "failover/routing", "failover/model", "failover/*/[acdpr]*", "cli",
-		"httpapi/server", "api", "sidecar"} {
-		files, err := filepath.Glob(filepath.Join("..", "..", dir, "*.go"))
+	for _, pattern := range []string{"failover/*/*.go", "failover/*/*/*.go", "doctor/upgrade.go", "cli/*.go",
+		"httpapi/server/*.go", "api/*.go", "sidecar/*.go", "sidecar/requests/*.go"} {
+		files, err := filepath.Glob(filepath.Join("..", "..", pattern))
 		must(t, err)
 		for _, file := range files {
 			if strings.HasSuffix(file, "_test.go") {

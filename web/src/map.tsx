@@ -1,6 +1,6 @@
 // The map of a cluster: each proxy with the server to which it sends writes, and the replication tree.
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useAction } from './acting';
 import { drawLines, type Line, place } from './map_layout';
 import { plural } from './format';
@@ -18,7 +18,7 @@ export function ClusterMap({ cluster }: { cluster: Cluster }): JSX.Element {
     setLines((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next));
   };
   useLayoutEffect(draw);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const observer = new ResizeObserver(draw);
     observer.observe(map.current!);
     return () => observer.disconnect();

@@ -1,6 +1,6 @@
 // Lag and commit time of the last hour, with the recoveries marked.
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { get, now } from './api';
@@ -55,7 +55,7 @@ const inWords = (seconds: number | null): string =>
 
 function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const style = getComputedStyle(box.current!);
     const color = (name: string): string => style.getPropertyValue(`--${name}`);
     const axis = { stroke: color('text-2'), grid: { stroke: color('line'), width: 1 }, ticks: { show: false } };
