@@ -58,8 +58,10 @@ func oldPrimaryWords(i *api.ServerStatus, c *api.ClusterStatus) string {
 			"has errant transactions or the policy does not allow rejoins.", i.Addr)
 	case i.Reach == topology.Up && i.Source != "":
 		return fmt.Sprintf("%s is a replica of %s.", i.Addr, i.Source)
-	default:
+	case i.Reach == topology.Up:
 		return fmt.Sprintf("%s is not a replica yet.", i.Addr)
+	default:
+		return fmt.Sprintf("It is not known whether %s replicates.", i.Addr)
 	}
 }
 
@@ -93,7 +95,7 @@ func writesWords(p *page, r *model.Recovery) string {
 			"no proxy reported an error", phrase.UpperBound(r.EndedAt.Sub(cmp.Or(r.Intent.LastWritable, r.Intent.At))))
 	case w != nil:
 		from, to := w.From.In(p.zone), w.To.In(p.zone)
-		return fmt.Sprintf("impossible for %s, from %s to %s", impossibleFor(r), from.Format("15:04:05.0"),
+		return fmt.Sprintf("impossible for %s, from %s to %s", w.Describe(), from.Format("15:04:05.0"),
 			to.Format("15:04:05.0 MST"))
 	case r.Outcome == model.InProgress:
 		return "not possible until the new primary is writable"

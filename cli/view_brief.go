@@ -135,7 +135,7 @@ func (b screen) headline(s *api.Status, c *api.ClusterStatus) {
 }
 
 // actions shows the next step, each further one that is harmless, and the first command after them.
-// It leaves out later advice to read or to wait.
+// It leaves out later advice to wait.
 func (b screen) actions(list []advice.Action) {
 	for n, a := range list {
 		label, look := "Do", bold
@@ -163,7 +163,7 @@ func (b screen) actions(list []advice.Action) {
 }
 
 func isHarmlessStep(a advice.Action) bool {
-	return a.Cost == advice.Harmless && a.Kind != advice.Read && a.Kind != advice.Wait
+	return a.Cost == advice.Harmless && a.Kind != advice.Wait
 }
 
 // field writes a text beside a label.

@@ -161,8 +161,12 @@ func modeCell(m topology.Mode) cell {
 		return cell{"open", good}
 	case topology.Paused:
 		return cell{"paused", warn}
-	default:
+	case topology.Fenced:
 		return cell{"fenced", bad}
+	case topology.Observed:
+		return cell{"not managed", dim}
+	default:
+		return cell{"not known", warn}
 	}
 }
 

@@ -18,8 +18,8 @@ const spareConnections = 4
 
 // verifyAdvice is the advice for a server to which Remora does not send its password.
 const verifyAdvice = "Run `remora server add CLUSTER HOST:PORT` on a voter, and accept the server's key. Alternatively, " +
-	"add that key to the mysql.public_keys file, or set `mysql.tls.mode` to `verify` with mysql.tls.ca, on every node. See " +
-	"docs/reference/privileges.md."
+	"add public_key.pem from its data directory to the mysql.public_keys file, or set `mysql.tls.mode` to `verify` with " +
+	"mysql.tls.ca. Do that on every node, and run `remora config reload`. See docs/reference/privileges.md."
 
 // tlsFailure matches the errors of Go's crypto/tls and crypto/x509.
 var tlsFailure = regexp.MustCompile(`\b(tls|x509): `)

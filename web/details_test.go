@@ -222,6 +222,20 @@ func TestAProxyNamesADeadPrimary(t *testing.T) {
 	}
 }
 
+func TestAProxyOrAReplicaWithAFaultDoesNotLookHealthy(t *testing.T) {
+	s := allHealthy()
+	c := s.clusters["catalog"]
+	c.Proxies[0].ClientLimit = "mysql-max_connections"
+	c.Proxies[1].Failures = []topology.ServerFailure{{Server: c.Primary, Writer: true}}
+	c.Proxies[2].Error = "an error that nobody knows"
+	c.Servers[0].Silence = new(topology.Duration(time.Minute))
+	s.clusters["catalog"] = c
+	p := open(t, serve(t, s), "/ui/clusters/catalog", desktop)
+	for _, text := range []string{"At a limit", "Connections fail", c.Proxies[2].Error, "Receives nothing"} {
+		p.sees(text)
+	}
+}
+
 func TestTheDetailsOfAServerDoNotHideTheOthers(t *testing.T) {
 	for _, width := range []int64{765, 1440} {
 		p := open(t, serve(t, allHealthy()), "/ui/clusters/catalog", look{width, 1200, false})

@@ -133,7 +133,7 @@ func TestAHundredClustersInTheBrowser(t *testing.T) {
 		p.click("History")
 		p.within(".answer", "All clusters are paused", "Clients of "+last.Name+" cannot write")
 		p.click("Resume failover")
-		p.within("dialog", "The primary of "+last.Name+" is down")
+		p.within("dialog", "The primary of "+last.Name+" has failed")
 		p.confirm("Ended the pause of all clusters")
 		p.within(".history", "Failover to ", last.Name)
 	}))

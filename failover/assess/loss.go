@@ -364,6 +364,12 @@ func (c *Cluster) LostByPrimary() (*Server, gtid.Set) {
 	return nil, gtid.Set{}
 }
 
+// NeedsFailover reports whether the primary is dead, cannot commit, or has lost transactions.
+func (c *Cluster) NeedsFailover() bool {
+	holder, _ := c.LostByPrimary()
+	return c.IsDead(c.PrimaryAddr) || c.CannotCommit() || holder != nil
+}
+
 // LostUnobserved returns the transactions that a writable primary seems to have lost while no
 // sidecar was reading it, for example by `RESET MASTER`. All its readable replicas had them well
 // before the primary was read without them. These replicas skip new transactions.

@@ -35,6 +35,11 @@ func (w *Interruption) String() string {
 	return phrase.When(w.AtLeast, "at least ") + phrase.LowerBound(w.Took.D())
 }
 
+// Describe is String for a sentence about an ended recovery. A lower bound can be far too low.
+func (w *Interruption) Describe() string {
+	return w.String() + phrase.When(w.AtLeast, " (only a part of the outage was measured)")
+}
+
 func between(from, to time.Time) *Interruption {
 	if from.IsZero() || to.IsZero() {
 		return nil
@@ -136,7 +141,7 @@ func (r *Recovery) News(now time.Time) string {
 	text := fmt.Sprintf("Failed over from %s to %s %s ago (%s).", r.Intent.From, r.To,
 		phrase.Duration(max(time.Second, age.Truncate(time.Second))), r.Intent.ID)
 	if w := r.Interruption(); w != nil {
-		text += fmt.Sprintf(" Writes stopped for %s.", w)
+		text += fmt.Sprintf(" Writes stopped for %s.", w.Describe())
 	}
 	return text
 }

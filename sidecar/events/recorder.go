@@ -204,7 +204,7 @@ func (o *observation) difference(announced []ledger.Finding, cluster string, now
 			age = urgentAge
 		}
 		if i := slices.IndexFunc(announced, func(x ledger.Finding) bool { return x.Is(&f) }); i >= 0 {
-			if f.Priority == 1 && announced[i].Priority > 1 { // it has outlasted a downtime, so it must page now
+			if (f.Priority == 1) != (announced[i].Priority == 1) { // a downtime ends a page, and its end begins one
 				old := announced[i]
 				old.Cluster, old.At = cluster, now
 				appeared, cleared = append(appeared, f), append(cleared, old)

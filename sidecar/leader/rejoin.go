@@ -60,7 +60,11 @@ func (ctl *Controller) storeRejoin(ctx context.Context, r api.OperationRequest) 
 	}
 	switch {
 	case refusal != nil:
-		err = &api.RefusedError{Refusals: []model.Refusal{*refusal},
+		all := repair.RejoinObstacles(c, r.RejoinRequest())
+		if len(all) == 0 {
+			all = []model.Refusal{*refusal}
+		}
+		err = &api.RefusedError{Refusals: all,
 			Message: fmt.Sprintf("%s: %s%s cannot be rejoined: %s", ctl.cluster, trusted, r.Server, refusal)}
 	case !r.DryRun:
 		op.Request = r.ID

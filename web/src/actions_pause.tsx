@@ -154,7 +154,7 @@ function Resuming(props: Props): JSX.Element {
           ))}
           {down.map(({ name }) => (
             <p key={name} class="act">
-              The primary of <Name>{name}</Name> is down. A failover can start immediately.
+              The primary of <Name>{name}</Name> has failed. A failover can start immediately.
             </p>
           ))}
         </div>

@@ -42,7 +42,7 @@ export function AcknowledgeDialog({ cluster, status, subject: recovery, close }:
         <Warnings list={losses.map(({ message }) => message)} />
         {losses.length > 0 && <p>The status and the alerts no longer report this. The history keeps the record.</p>}
         {allowsFailover && <p>Remora no longer waits before the next automatic failover.</p>}
-        {cluster.state === 'WriterDown' && <p class="act">The primary is down. A failover may start immediately.</p>}
+        {cluster.state === 'WriterDown' && <p class="act">The primary has failed. A failover may start immediately.</p>}
         <Field label="Cause" hint="that you found, for the history" value={comment} set={setComment} />
       </div>
     </Dialog>

@@ -135,7 +135,7 @@ const states: Record<string, string> = {
   Maintenance: 'Planned work',
   SwitchingOver: 'Switching over',
   FailingOver: 'Failing over',
-  WriterDown: 'The primary is down',
+  WriterDown: 'The primary has failed',
   WritesBlocked: 'Writes are blocked',
   Unadopted: 'Remora has not found the primary yet',
   Unknown: 'Not known',

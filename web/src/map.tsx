@@ -83,7 +83,10 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', 'it is fenced'];
   const down = cluster.servers?.some(({ addr, reach }) => addr === writer && reach === 'down');
   const text = isStandby(cluster) ? 'sends no writes to this site' : `writes to ${writer}`;
-  return [down ? 'warn' : 'ok', down ? writerDown : current, text];
+  if (down) return ['warn', writerDown, text];
+  if (proxy.client_limit) return ['warn', 'At a limit', proxy.client_limit];
+  if (proxy.failures?.some((failure) => failure.writer)) return ['warn', 'Connections fail', text];
+  return proxy.error ? ['warn', 'Has an error', text] : ['ok', current, text];
 }
 
 /** The writer in the route of a standby is its top server, which gets no writes. */

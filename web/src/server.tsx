@@ -51,6 +51,7 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
   const isSourceDown = cluster.servers?.some(({ addr, reach }) => addr === server.source && reach === 'down');
   if (isSourceDown && server.sql === 'yes') return { tone: 'info', word: 'Source is down', text };
   if (server.io === 'connecting' && server.sql === 'yes') return { tone: 'warn', word: 'Not connected', text };
+  if (server.silence) return { tone: 'warn', word: 'Receives nothing', text: 'its source is silent' };
   const runs = server.io === 'yes' && server.sql === 'yes';
   return { tone: runs ? 'ok' : 'warn', word: runs ? 'Replica' : 'Replication stopped', text };
 }

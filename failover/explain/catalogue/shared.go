@@ -93,7 +93,8 @@ var shared = []model.Problem{
 		RefusalTitle: "The server at SUBJECT has been replaced",
 		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
 			"does not change or use the new server until it becomes a replica in this cluster.",
-		Remedy: "If it is empty, copy the data with `remora server add CLUSTER HOST:PORT`. If it lacks Remora's account, " +
+		Remedy: "If it is the old server with a wrong server_id, correct the ID and restart it. " +
+			"If it is empty, copy the data with `remora server add CLUSTER HOST:PORT`. If it lacks Remora's account, " +
 			"add --user and --password-file. `rejoin: clone` copies by itself to a server that has the account. " +
 			"Otherwise make it a replica of the primary. To stop monitoring the server instead, run `remora " +
 			"server forget`. See docs/operate/servers.md#a-server-was-replaced.",

@@ -52,6 +52,8 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 			Policy(func(p *policy.Policy) { p.Heartbeat.FailoverAfter = 0 }), model.WritesImpossible, false, force},
 		{"a proxy cannot be fenced", stalls(scene.Three(), time.Hour, topology.CauseStorage).With(hung),
 			model.WritesImpossible, false, "ssh s1 systemctl restart proxysql; " + force},
+		{"an operator has confirmed its fence", stalls(scene.Three(), time.Hour, topology.CauseStorage).With(hung).
+			Proxy("s1", func(p *topology.Proxy) { p.LeaseExpired = true }), model.WritesImpossible, true, ""},
 		{"the durability fence replaces that", stalls(scene.Three().SemiSync(1), time.Hour, topology.CauseStorage).
 			With(hung), model.WritesImpossible, true, ""},
 		{"an old measurement", stalls(scene.Three(), time.Hour, topology.CauseStorage).Pass(time.Minute),

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -74,6 +75,15 @@ func tooFewAppliers(c *assess.Cluster, s *assess.Server) int {
 	return t.Preflight.Appliers
 }
 
+// canAddAppliers reports whether the doctor's fix could help, and the guard would allow it.
+func canAddAppliers(c *assess.Cluster, s *assess.Server) bool {
+	if tooFewAppliers(c, s) == 0 {
+		return false
+	}
+	_, no := guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: s.Addr}, guard.Consent{})
+	return no == nil
+}
+
 // reduceLag proposes what to do about the known reason for the lag of a replica.
 func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 	switch s, b := c.Server(h.server), c.BlockageOf(h.server); {
@@ -83,7 +93,7 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 		return []advice.Action{findLock(s.Addr)}
 	case s.SilentFor() != nil:
 		return []advice.Action{repairConnection(c, s, s.Channel())}
-	case tooFewAppliers(c, s) > 0:
+	case canAddAppliers(c, s):
 		return []advice.Action{advice.AddAppliers.On(s.Addr)}
 	}
 	return []advice.Action{read(lagPage, h.server).Saying("if the lag does not fall, look for its cause")}
@@ -95,7 +105,7 @@ func RemedyForLag(c *assess.Cluster, s *assess.Server) string {
 	if b := c.BlockageOf(s.Addr); b != nil && b.LacksPrimaryKey {
 		return fmt.Sprintf("add a primary key to table %s, or %s", b.Table, otherwise)
 	}
-	if tooFewAppliers(c, s) > 0 {
+	if canAddAppliers(c, s) {
 		return fmt.Sprintf("give it more applier threads with `remora doctor %s --fix`, or %s", c.Snapshot.Cluster, otherwise)
 	}
 	return otherwise

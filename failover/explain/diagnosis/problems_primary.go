@@ -194,6 +194,9 @@ func deadPrimary(c *assess.Cluster) []hit {
 	if c.Primary.AcceptsLogins() {
 		h.title, failure = "Primary SUBJECT does not answer queries", "counts as failed: "+c.WhyUnreadable(c.PrimaryAddr)
 	}
+	if view := c.Primary.ReplacedView(); view != nil {
+		h.title, failure = "Another server answers at SUBJECT", "counts as failed: "+view.Error
+	}
 	if c.IsShuttingDown() && len(c.Receivers(c.PrimaryAddr)) > 0 {
 		failure, rest = "is shutting down", "its replicas have received its whole binary log"
 	}

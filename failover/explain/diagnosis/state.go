@@ -93,7 +93,7 @@ func Warnings(c *assess.Cluster, v *model.Examination) (list []string) {
 			list = append(list, fmt.Sprintf("%s of %s is dead.", x.Server, c.Snapshot.Cluster))
 		}
 	}
-	if r := v.Readiness; r.Level == model.NotReady && !NeedsFailover(c) {
+	if r := v.Readiness; r.Level == model.NotReady && !c.NeedsFailover() {
 		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", c.Snapshot.Cluster,
 			MainObstacle(r.Obstacles)))
 	}

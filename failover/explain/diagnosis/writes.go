@@ -19,12 +19,6 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// NeedsFailover reports whether the primary is dead, cannot commit, or has lost transactions.
-func NeedsFailover(c *assess.Cluster) bool {
-	holder, _ := c.LostByPrimary()
-	return c.IsDead(c.PrimaryAddr) || c.CannotCommit() || holder != nil
-}
-
 // NewID returns the ID of the next recovery.
 func NewID(c *assess.Cluster) string {
 	return cmp.Or(c.NextID, fmt.Sprintf("%s-%d", c.Snapshot.Cluster, c.Snapshot.Route.Epoch))
@@ -100,7 +94,7 @@ func explainWrites(c *assess.Cluster) model.Writes {
 		return writesWithoutRoute(c)
 	case in != nil && !in.Regroups() && !c.IsNewRouteCommitted():
 		return writesDuringRecovery(c).Because(c.ProbeFailures(c.Primary)...)
-	case NeedsFailover(c):
+	case c.NeedsFailover():
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
 		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))

@@ -338,11 +338,14 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 		if p.Satisfies(expectedEpoch(c)) {
 			continue
 		}
+		isHung := p.Hung && !p.RoutesNothing() && !p.LeaseExpired
 		switch {
 		case p.NeverReached:
 			_, actions := WhyProxyBlocks(c, p)
 			list = append(list, actions...)
-		case p.Hung && !p.RoutesNothing() && !p.LeaseExpired:
+		case isHung && p.Silent && !slices.Contains(c.ProxiesKeepingRoute(), p.Node): // nobody would report its restart
+			list = append(list, advice.CheckSidecar.At(p.Node), advice.ConfirmFenced.At(p.Node))
+		case isHung:
 			list = append(list, advice.RestartProxy.At(p.Node).Saying("the %s waits for a proxy that does not respond",
 				c.Intent.Kind))
 		}

@@ -206,3 +206,10 @@ func TestAnOutageIsUnknownWhileASilentProxyCanKeepItsRoute(t *testing.T) {
 		}
 	}
 }
+
+func TestAHungProxyWithoutItsSidecarNeedsAConfirmation(t *testing.T) {
+	b := scene.Three().Kill("a").Begin().Proxy("s2", func(p *topology.Proxy) { p.Hung, p.Silent, p.Epoch = true, true, 0 })
+	if got := scene.Actions(decision.Examine(b.Assessed()).Writes.Actions); strings.Count(got, "confirm_fenced s2") != 1 {
+		t.Errorf("the advice is %s", got)
+	}
+}

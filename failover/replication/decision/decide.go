@@ -138,7 +138,7 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 	if holder, _ := c.LostByPrimary(); holder != nil {
 		return c.RefuseUnread()
 	}
-	if diagnosis.NeedsFailover(c) {
+	if c.NeedsFailover() {
 		return nil
 	}
 	return []model.Refusal{*model.RefuseServer(c.PrimaryAddr, "alive", "primary %s is not considered dead, because %s",

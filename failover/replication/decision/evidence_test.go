@@ -129,6 +129,27 @@ func TestReadyNeedsProxiesThatUseTheRequiredTLS(t *testing.T) {
 	}
 }
 
+func TestReadyNeedsOneAgentThatWorks(t *testing.T) {
+	faults := map[string]func(*topology.Proxy){
+		"an unknown error": func(p *topology.Proxy) { p.Error = "an error that nobody knows" },
+		"failing connections": func(p *topology.Proxy) {
+			p.Failures = []topology.ServerFailure{{Server: scene.At("b")}, {Server: scene.At("c")}}
+		},
+	}
+	for name, fault := range faults {
+		b := tested("b", "c")
+		for _, node := range []string{"s2", "s3"} {
+			b.Proxy(node, func(p *topology.Proxy) { p.Agent = true })
+		}
+		if r := decision.Examine(b.Proxy("s2", fault).Assessed()).Readiness; !r.IsReady() {
+			t.Errorf("%s of one agent: %s", name, r.Message)
+		}
+		if r := decision.Examine(b.Proxy("s3", fault).Assessed()).Readiness; r.IsReady() {
+			t.Errorf("%s of all agents: %s", name, r.Message)
+		}
+	}
+}
+
 func TestReadyNeedsPasswordsThatTheFuturePrimaryAccepts(t *testing.T) {
 	on := func(user string, servers ...string) (list []topology.WrongPassword) {
 		for _, name := range servers {
@@ -213,6 +234,27 @@ func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
 		if got := slices.ContainsFunc(repair.WhilePrimaryIsSuspect(c, decision.Examine(c).Repairs), isRetry); got != tt.want {
 			t.Errorf("%s: the retry is %v", name, got)
 		}
+	}
+}
+
+func TestAFailedApplierIsStartedIfThePrimaryHasLostTransactions(t *testing.T) {
+	b := tested("b", "c")
+	for _, replica := range []string{"b", "c"} {
+		scene.Has("0-1-100", "0-1-95")(b, b.Inst(replica))
+		scene.FailedBy(0, 1440)(b, b.Inst(replica))
+	}
+	b.Change("a", scene.RestartedWithout("0-1-90"))
+	if list := decision.Examine(b.Assessed()).Repairs; !slices.ContainsFunc(list, func(s model.Step) bool {
+		return s.Retry != model.NoRetry
+	}) {
+		t.Errorf("the repairs are %v", list)
+	}
+}
+
+func TestReadyNeedsAPrimaryThatTheSidecarsReach(t *testing.T) {
+	c := tested("b", "c").Unreachable("a", "s1", "s2", "s3").Assessed()
+	if r := decision.Examine(c).Readiness; c.NeedsFailover() || r.Level != model.ReadinessUnknown {
+		t.Errorf("behind a firewall: %s", r.Message)
 	}
 }
 

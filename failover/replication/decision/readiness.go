@@ -36,7 +36,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
 		return t.HasProblem() || !t.Preflight.At.IsZero()
 	})
-	if isTested && !diagnosis.NeedsFailover(c) {
+	if isTested && !c.NeedsFailover() {
 		x.tryPlan()
 	}
 	if !c.Observed {
@@ -90,6 +90,8 @@ func (x *preflight) result() model.Readiness {
 		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
+	case x.Reach(x.PrimaryAddr) == topology.Down: // its last reading does not show how it commits now
+		return model.NewReadiness(model.ReadinessUnknown, "the sidecars cannot reach the primary")
 	}
 	if why := x.whyApplierIsUnproved(); why != nil {
 		return model.NewReadiness(model.ReadinessUnknown, why.String())
@@ -168,43 +170,6 @@ func (x *preflight) compareRights() {
 	if len(users) > 0 {
 		x.warnings = append(x.warnings, fmt.Sprintf("the hosts, the password or the write privileges of %s differ on %s, "+
 			"which would be promoted; compare SHOW GRANTS with the primary", phrase.List(users), x.target))
-	}
-}
-
-// tryProxies examines whether each proxy would drop the old primary and use the new one.
-func (x *preflight) tryProxies() {
-	for _, p := range x.Snapshot.Proxies {
-		switch {
-		case p.RoutesNothing():
-		case p.OutlastsLease && (p.Silent || p.Hung):
-			if x.WhyNoDurabilityFence() != nil {
-				x.add(*model.Refuse("preflight", "a failover would wait for ProxySQL on %s, which Remora cannot fence", p.Node).
-					Advising("repair ProxySQL and the sidecar on %s. If that ProxySQL is stopped, run `remora node confirm-fenced %s`",
-						p.Node, p.Node))
-			}
-		case p.Silent || p.Agent: // among hundreds of agents, one usually has a problem
-		case p.Conflict != "" || p.LoginRefused || p.Error != "":
-			x.add(*model.Refuse("preflight", "Remora cannot update ProxySQL on %s: %s", p.Node, cmp.Or(p.Conflict, p.Error)).
-				Advising("see the findings of that node"))
-		}
-		if !p.Silent && !p.Agent {
-			x.tryTargetIn(&p)
-		}
-	}
-}
-
-// tryTargetIn examines whether a proxy can connect to the future primary.
-func (x *preflight) tryTargetIn(p *topology.Proxy) {
-	// The lag for which a reader is shunned ends with its promotion.
-	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target && !f.Lagged }) {
-		x.add(*model.Refuse("preflight", "ProxySQL on %s fails to use %s, which would be promoted", p.Node, x.target).
-			Advising("check the accounts and the TLS settings of ProxySQL"))
-	}
-	if slices.ContainsFunc(p.Rows, func(r topology.Row) bool {
-		return r.Writer && r.MaxConnections == 0 && x.Resolve(r.Name) == x.target
-	}) {
-		x.add(*model.Refuse("preflight", "ProxySQL on %s allows no connection to %s as the writer", p.Node, x.target).
-			Advising("raise max_connections in mysql_servers"))
 	}
 }
 

@@ -89,7 +89,7 @@ func refuseUnfenced(c *assess.Cluster) []model.Refusal {
 	}
 	var list []model.Refusal
 	for _, p := range c.Snapshot.Proxies {
-		if p.Hung && !p.RoutesNothing() {
+		if p.Hung && !p.RoutesNothing() && !p.LeaseExpired { // only an operator ends the lease of a hung proxy
 			list = append(list, *model.Refuse("proxies", "ProxySQL on %s is not responding", p.Node).
 				Advising("restart ProxySQL on %s", p.Node).Proposing(advice.RestartProxy.At(p.Node)))
 		}

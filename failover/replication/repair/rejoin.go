@@ -18,52 +18,19 @@ import (
 // the first step that changes data, it is called again for a plain rejoin. While the primary is
 // dead, there may be no steps: the next failover gives the server its source.
 func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.Refusal) {
-	if r.Restored {
-		c = c.Trusting(r.Server)
+	if list := RejoinObstacles(c, r); len(list) > 0 {
+		return nil, &list[0]
 	}
-	s := c.Server(r.Server)
-	if no := refuseAnyRejoin(c, s, r); no != nil {
-		return nil, no
-	}
-	if s.HasIDOfPrimary() {
-		return nil, model.RefuseServer(s.Addr, "server_id", "%s", s.Integrity.Message).
-			Advising("first give the server a unique server_id, both at runtime and in its option file")
-	}
-	if why := c.WouldDisconnect(s, c.PrimaryAddr); why != nil {
-		return nil, model.RefuseServer(s.Addr, "server_id", "%s", why.String()).
-			Advising("give one of the two servers a unique server_id in its option file. On MySQL, also delete its auto.cnf. " +
-				"Then restart that server")
-	}
-	if s.Integrity.Reason == assess.Cloning && !r.Clone {
-		return nil, model.RefuseServer(s.Addr, "clone", "%s", s.Integrity.Message).
-			Advising("run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored")
-	}
-	if r.Clone && refuseCloneFromPrimary(c, s) != nil {
-		return nil, refuseCloneFromPrimary(c, s)
-	}
-	consent := guard.Consent{IsPromotionOrCommand: true, AcceptsLoss: r.AllowDataLoss, ComparesTablesLater: true}
-	for act, asked := range map[model.StepKind]bool{model.Clone: r.Clone, model.Discard: r.Discard} {
-		if !asked {
-			continue
-		}
-		// The last copy of data matters more than the obstacles below.
-		if _, no := guard.Check(c, model.Step{Kind: act, Target: s.Addr, Source: c.PrimaryAddr}, consent); no != nil {
-			return nil, no
-		}
-	}
-	if completesRevert := r.Discard && s.Integrity.Reason == assess.Unproved; s.IsTainted() && !r.Clone && !completesRevert {
-		return nil, model.RefuseServer(s.Addr, "incomplete", "%s", s.Integrity.Message).
-			Advising("rebuild the server with --clone. If you know that no data is missing, use --restored")
-	}
+	c = trustingRestored(c, r)
 	rejoin := rejoinByPosition
 	if c.UsesGTID {
 		rejoin = rejoinByGTID
 	}
-	steps, no := rejoin(c, s, r)
+	steps, no := rejoin(c, c.Server(r.Server), r)
 	if no != nil {
 		return nil, no
 	}
-	return guard.CheckAll(c, steps, consent)
+	return guard.CheckAll(c, steps, consentOf(r))
 }
 
 // refuseCloneFromPrimary refuses a clone that cannot succeed in the current state of the primary.

@@ -104,6 +104,16 @@ func TestMariaDBIsNotClonedWithoutACommand(t *testing.T) {
 	}
 }
 
+func TestARejoinListsItsIndependentObstaclesAtOnce(t *testing.T) {
+	b := scene.Primary("b").Replica("c").Orphan("d", scene.Has("", ""))
+	b.Inst("d").State.ServerID = b.Inst("c").State.ServerID
+	b.Inst("b").State.LogClosed = true
+	list := repair.RejoinObstacles(b.Assessed(), model.RejoinRequest{Server: scene.At("d"), Clone: true})
+	if len(list) != 2 || list[0].Rule != "server_id" || list[1].Rule != "primary" {
+		t.Errorf("the obstacles are %v", list)
+	}
+}
+
 // No advice leads to a request that is refused.
 func TestTheAdviceForADivergedServerIsPossible(t *testing.T) {
 	b := scene.Primary("b", scene.Has("0-1-100", "0-1-100")).Replica("c").Orphan("a", scene.Has("0-1-105", "0-1-105"))

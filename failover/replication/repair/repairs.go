@@ -52,7 +52,7 @@ func WantedRepairs(c *assess.Cluster) []model.Step {
 		}
 		repairServer(c, server, add)
 	}
-	if needsFailover := c.IsDead(c.PrimaryAddr) || c.CannotCommit(); needsFailover && c.Policy.Repair.BrokenReplication {
+	if c.Policy.Repair.BrokenReplication && c.NeedsFailover() {
 		steps = append(steps, promotion.RetrySteps(c, model.OwnerRepair)...)
 	}
 	if next := c.NextTopServer(); next != "" { // the old top server keeps applying
