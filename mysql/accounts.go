@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
@@ -36,9 +37,8 @@ func (a *actor) databases(ctx context.Context) []string {
 
 // hasTables returns [model.ServerTest.HasTables]. The cost of the query grows with the number of
 // tables, so servers in service never get it.
-func (a *actor) hasTables(ctx context.Context) *bool {
-	r, err := a.read(ctx)
-	if err != nil || r.State.Writable() {
+func (a *actor) hasTables(ctx context.Context, r *dialect.Reading) *bool {
+	if r == nil || r.State.Writable() {
 		return nil
 	}
 	if c := r.DefaultChannel(); c != nil && max(c.IOErrno, c.SQLErrno) == 0 {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"slices"
+
+	"github.com/remora-ha/remora/mysql/dialect"
 )
 
 // systemDatabases are the ones that monitoring tools use.
@@ -12,8 +14,8 @@ var systemDatabases = []string{"", "mysql", "sys", "performance_schema", "inform
 
 // hasDirectClients returns [model.ServerTest.HasDirectClients]. Each proxy of a voter is on a host
 // from which Remora has a session. proxyUsers has a key for each user of the proxy.
-func (a *actor) hasDirectClients(ctx context.Context, proxyUsers map[string]string) *bool {
-	if r, err := a.read(ctx); err != nil || r.IsMariaDB() || !r.State.Writable() {
+func (a *actor) hasDirectClients(ctx context.Context, r *dialect.Reading, proxyUsers map[string]string) *bool {
+	if r == nil || r.IsMariaDB() || !r.State.Writable() {
 		return nil
 	}
 	processes, err := a.processes(ctx, a.session)

@@ -54,9 +54,8 @@ func (s *Servers) memoryOf(addr topology.Addr) *setupMemory {
 }
 
 // readSetup returns [model.ServerTest.Setup]; the zero value after an error.
-func (a *actor) readSetup(ctx context.Context) model.ServerSetup {
-	r, err := a.read(ctx)
-	if err != nil {
+func (a *actor) readSetup(ctx context.Context, r *dialect.Reading) model.ServerSetup {
+	if r == nil {
 		return model.ServerSetup{}
 	}
 	e := &examiner{actor: a, found: &doctor.Server{Channels: channelFacts(r, nil)}}

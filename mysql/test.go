@@ -53,29 +53,31 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		}
 		found.Accounts, found.GetsNoPassword = a.usableAccounts(ctx), !a.mayReceivePasswords()
 		found.LockHolder = a.foreignLockHolder(ctx)
+		var r *dialect.Reading
+		if writes || replication {
+			r = a.tryRead(ctx)
+		}
 		if writes {
 			found.Privileged = a.privilegedSessions(ctx)
 			found.Databases, found.TLSAccounts = a.databases(ctx), a.tlsAccounts(ctx)
-			found.HasTables = a.hasTables(ctx)
+			found.HasTables = a.hasTables(ctx, r)
 			found.Write, found.IsLocked = a.writesFail(ctx)
 			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
-		if writes || replication {
-			found.Setup = a.readSetup(ctx)
-		}
+		found.Setup = a.readSetup(ctx, r)
 		inProxy := s.proxyPasswords(ctx)
 		if inProxy != nil {
 			found.WrongPasswords = s.wrongPasswords(ctx, a, inProxy)
 		}
 		if writes {
-			found.HasDirectClients = a.hasDirectClients(ctx, inProxy)
+			found.HasDirectClients = a.hasDirectClients(ctx, r, inProxy)
 		}
 		return nil
 	})
 	if errors.As(err, new(otherServerError)) && writes {
 		// Remora may still read another server. After an error, the answer stays unknown.
 		_ = s.as(ctx, opExamine, addr, func(ctx context.Context, a *actor) error {
-			found.HasTables = a.hasTables(ctx)
+			found.HasTables = a.hasTables(ctx, a.tryRead(ctx))
 			return nil
 		})
 	}
@@ -87,6 +89,15 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 		}
 	}
 	return found
+}
+
+// tryRead returns nil after an error, which leaves each answer unknown that needs the reading.
+func (a *actor) tryRead(ctx context.Context) *dialect.Reading {
+	r, err := a.read(ctx)
+	if err != nil {
+		return nil
+	}
+	return r
 }
 
 // noteAccounts reports whether Remora's accounts on a server differ from those at the last test.
