@@ -186,6 +186,18 @@ func (a *Admin) AttachedSessions(ctx context.Context, hg Hostgroups) ([]Attached
 	}), err
 }
 
+// HasSeenTransactions reports whether a client has sent COMMIT since ProxySQL has started.
+func (a *Admin) HasSeenTransactions(ctx context.Context) (bool, error) {
+	end, err := a.begin(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer end()
+	rows, err := a.query(ctx, 1, statement{"count commits",
+		"SELECT 1 FROM stats_mysql_commands_counters WHERE Command = 'COMMIT' AND Total_cnt > 0"})
+	return len(rows) > 0, err
+}
+
 // mostAttached limits that list, which begins with the sessions that have been idle longest.
 const mostAttached = 1000
 

@@ -27,6 +27,10 @@ func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 		counts("a transaction without a statement", 1)
 		client.exec(t, "COMMIT")
 		counts("after the transaction", 0)
+		eventually(t, "the transaction is remembered", func() (bool, string) {
+			has, err := b.admin.HasSeenTransactions(within(t))
+			return has, fmt.Sprint(err)
+		})
 
 		job := openClient(t, b)
 		job.exec(t, "SELECT GET_LOCK('job', 0)")

@@ -195,7 +195,7 @@ type DrainRequest struct {
 
 // DrainReply is the answer to a [DrainRequest].
 type DrainReply struct {
-	// NeedsAttempts is true if clients take advisory locks, or are idle in transactions.
+	// NeedsAttempts is true if clients use transactions or advisory locks.
 	NeedsAttempts bool `json:"needs_attempts,omitempty"`
 	// WasSkipped is true if the proxy has not held writes.
 	WasSkipped bool `json:"was_skipped,omitempty"`

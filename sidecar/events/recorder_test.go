@@ -85,7 +85,7 @@ func TestAPageEndsAndBeginsWithThePriorityOfItsFinding(t *testing.T) {
 		b, began := start(t), time.Now()
 		for _, priority := range []int{1, 2, 1} {
 			b.Observe("main", []ledger.Finding{{Cluster: "main", Code: "DeadMaster", Priority: priority, At: began}}, time.Now())
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			if got := b.raft.State().Events.Findings["main"]; len(got) != 1 || got[0].Priority != priority {
 				t.Errorf("priority %d is announced as %v", priority, got)
 			}

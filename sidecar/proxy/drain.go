@@ -46,10 +46,10 @@ func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, li
 	return err
 }
 
-// MayNeedAttempts reports whether applications take advisory locks, or are idle in transactions.
+// MayNeedAttempts reports whether applications use transactions or advisory locks.
 // They may then wait for a second connection, which a pause would hold.
 func (p *Local) MayNeedAttempts(ctx context.Context, cluster string) (bool, error) {
-	if p.Preparing.sessionsOf(cluster).locks.HasShort {
+	if seen := p.Preparing.sessionsOf(cluster); seen.hasTransactions || seen.locks.HasShort {
 		return true, nil
 	}
 	list, err := p.unfinished(ctx, cluster)

@@ -26,6 +26,8 @@ type Admin interface {
 	AttachedSessions(ctx context.Context, hg proxysql.Hostgroups) ([]proxysql.AttachedSession, error)
 	// AdvisoryLocks tells sessions with a long advisory lock from those with a short one.
 	AdvisoryLocks(ctx context.Context) (proxysql.Locks, error)
+	// HasSeenTransactions reports whether any client has used a transaction.
+	HasSeenTransactions(ctx context.Context) (bool, error)
 	// IsPoolFull reports whether the writer has no free connection in ProxySQL.
 	IsPoolFull(ctx context.Context, hg proxysql.Hostgroups) (bool, error)
 	// EndSessions ends the client sessions that hold a connection to the writer.

@@ -42,6 +42,8 @@ type Preparations struct {
 type preparedSessions struct {
 	areEased bool // sessions return their connections after inserts
 	locks    proxysql.Locks
+	// hasTransactions is true if clients use them, also if none was open at that moment.
+	hasTransactions bool
 }
 
 func (p *Preparations) setSessions(cluster string, s preparedSessions) {
@@ -95,6 +97,7 @@ func (p *Local) Prepare(ctx context.Context, cluster string) error {
 	if err != nil {
 		return err
 	}
+	seen.hasTransactions, _ = p.Admin.HasSeenTransactions(ctx) // without it, the open sessions decide
 	list, err := p.Admin.AttachedSessions(ctx, hg)
 	hasLock := func(s proxysql.AttachedSession) bool { return s.HasLock }
 	if slices.ContainsFunc(list, hasLock) {

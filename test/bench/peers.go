@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/internal/xslices"
@@ -49,6 +50,15 @@ type contestant struct {
 	editors []*websites.Editors
 }
 
+// options gives the tables of the websites room in the caches of the servers.
+func (c contest) options() fleet.Options {
+	opts := measured()
+	if c.hasWebsites {
+		opts.Topology.Server.ExtraArgs = slices.Concat(busy, []string{"--innodb-buffer-pool-size=256M", "--table-open-cache=4000"})
+	}
+	return opts
+}
+
 func (c contest) run(ctx context.Context, r *Run) error {
 	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error { return c.playRemora(ctx, r, l) })
 	if r.Binary != "" { // the run of this version has measured the peer
@@ -59,7 +69,7 @@ func (c contest) run(ctx context.Context, r *Run) error {
 		return err
 	}
 	return errors.Join(err, r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		servers := measured().Topology
+		servers := c.options().Topology
 		servers.Server.Flavor, servers.Server.DropUnacked = r.Flavor, true
 		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), servers, c.roundTrip)
 		if err != nil {
@@ -77,7 +87,7 @@ func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
 	if err != nil {
 		return err
 	}
-	opts := measured()
+	opts := c.options()
 	opts.Hosts, opts.RoundTrip = c.roundTrip > 0, c.roundTrip
 	opts.Commands = map[string]string{"restart": restart + " {server}"}
 	s, err := r.start(ctx, l, opts)
@@ -91,13 +101,15 @@ func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
 
 func (c contest) play(ctx context.Context, r *Run, l *lab.Lab, t *contestant) (err error) {
 	proxies := xslices.Map(t.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })
+	writers := 3 * len(proxies)
 	if c.hasWebsites {
+		writers = len(proxies) // they only measure the pause, and PHP needs the processors
 		t.editors, err = startWebsites(ctx, l, proxies)
 		if err != nil {
 			return err
 		}
 	}
-	t.load, err = l.Load(ctx, lab.LoadOptions{Writers: 9, Pace: pace, Hosts: t.nodes, Addrs: proxies})
+	t.load, err = l.Load(ctx, lab.LoadOptions{Writers: writers, Pace: pace, Hosts: t.nodes, Addrs: proxies})
 	if err != nil {
 		return err
 	}

@@ -23,6 +23,7 @@ func (a *admin) refresh(ctx context.Context, command string, admin bool) error {
 		{"stats_mysql_errors", func(ctx context.Context) error {
 			return a.fillErrors(ctx, strings.Contains(command, "stats_mysql_errors_reset"))
 		}},
+		{"stats_mysql_commands_counters", a.fillCommands},
 		{"stats_mysql_global", a.fillGlobal},
 		{"stats_mysql_query_rules", a.fillHits},
 		{"stats_mysql_users", a.fillUsers},
@@ -201,6 +202,13 @@ func (a *admin) fillHits(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (a *admin) fillCommands(ctx context.Context) error {
+	if err := a.store.exec(ctx, "DELETE FROM stats.stats_mysql_commands_counters"); err != nil {
+		return err
+	}
+	return a.store.insert(ctx, "stats.stats_mysql_commands_counters", "COMMIT", a.router.commits.Load())
 }
 
 func (a *admin) fillUsers(ctx context.Context) error {

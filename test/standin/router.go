@@ -21,6 +21,8 @@ type router struct {
 	rules  atomic.Pointer[rules]
 	errors errorLog
 
+	commits atomic.Uint64
+
 	mu       sync.Mutex
 	sessions map[uint32]*session
 	lastID   atomic.Uint32 // of the sessions of clients and of the admin interface

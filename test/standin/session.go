@@ -163,6 +163,7 @@ func (s *session) query(p []byte) error {
 			return s.ok()
 		}
 	case endTransaction:
+		s.router.commits.Add(1) // ProxySQL counts rollbacks apart
 		if s.inTransaction() == nil && len(s.attached) == 0 {
 			return s.ok()
 		}

@@ -446,6 +446,11 @@ func (admin) AdvisoryLocks(context.Context) (proxysql.Locks, error) {
 	return proxysql.Locks{HasShort: true}, nil
 }
 
+// HasSeenTransactions implements sidecar.Proxy.
+func (a admin) HasSeenTransactions(context.Context) (bool, error) {
+	return a.x.w.options.TakesLocks, nil
+}
+
 // EndSessions implements sidecar.Proxy.
 func (a admin) EndSessions(ctx context.Context, _ proxysql.Hostgroups, writer topology.Addr) (int, error) {
 	if err := a.begin(ctx, "end sessions", nil); err != nil {

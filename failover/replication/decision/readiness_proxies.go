@@ -29,7 +29,8 @@ func (x *preflight) tryProxies() {
 // problem.
 func (x *preflight) tryAgents() {
 	agents := xslices.Filter(x.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return p.Agent && !p.Silent && !p.IsStarting && !p.IsLeaving && !p.RoutesNothing()
+		isInService := !p.IsStarting && !p.IsLeaving && !p.RoutesNothing()
+		return p.Agent && !p.Silent && isInService
 	})
 	works := func(p topology.Proxy) bool { return len(x.obstaclesIn(&p)) == 0 }
 	if len(agents) > 0 && !slices.ContainsFunc(agents, works) {

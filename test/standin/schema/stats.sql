@@ -89,6 +89,11 @@ CREATE TABLE stats_mysql_errors_reset (
 	PRIMARY KEY (hostgroup, hostname, port, username, schemaname, errno)
 );
 
+CREATE TABLE stats_mysql_commands_counters (
+	Command VARCHAR NOT NULL PRIMARY KEY,
+	Total_cnt INT NOT NULL
+);
+
 CREATE TABLE stats_mysql_users (
 	username VARCHAR PRIMARY KEY,
 	frontend_connections INT NOT NULL,
