@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/agent"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/lease"
@@ -56,7 +57,7 @@ func newAgentFleet(t *testing.T, agents int) *agentFleet {
 	for i := range agents {
 		own, proxy := config.Default(), &fake.Proxy{}
 		own.Node, own.Role, own.Join = fmt.Sprint("pod-", i), "agent", []string{"n1:1", "n2:1"}
-		a, err := NewAgent(own, external.Ports{Proxy: proxy}, func(addr string) Voter { return voterAt{f, addr} }, log, "test")
+		a, err := NewAgent(own, external.Ports{Proxy: proxy}, func(addr string) agent.Voter { return voterAt{f, addr} }, log, "test")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/sidecar/agent"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/external"
 )
@@ -49,14 +50,15 @@ func serveAgent(ctx context.Context, cfg config.Config, ports external.Ports, pa
 	}
 	ports.SetupClient = func(addr string) external.SetupClient { return clients(addr) }
 	started(&ports)
-	a, err := NewAgent(cfg, ports, func(addr string) Voter { return clients(addr) }, log, version)
+	a, err := NewAgent(cfg, ports, func(addr string) agent.Voter { return clients(addr) }, log, version)
 	if err != nil {
 		return err
 	}
 	a.IsSupervised, passwords.specs = os.Getenv(SupervisedVariable) == "1", a.Specs
 	a.reloader.apply = passwords.reload
 	defer a.Inherit(ports.BootID)()
-	announceStart(&a.cfg, log, version)
+	cfg.Node = a.Name()
+	announceStart(&cfg, log, version)
 	if listener != nil {
 		health, _ := plain.Serve(listener, a.handler()) // a probe notices if it ends
 		defer func() { _ = health.Close() }()
@@ -76,7 +78,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports external.Ports, pa
 }
 
 // DialVoters returns the voters of an agent's fleet.
-func DialVoters(cfg *config.Config, log *slog.Logger) (Voters, error) {
+func DialVoters(cfg *config.Config, log *slog.Logger) (agent.Voters, error) {
 	token, err := cfg.Agent.Token.Read()
 	if err != nil {
 		return nil, fmt.Errorf("agent.token: %w", err)
@@ -85,7 +87,7 @@ func DialVoters(cfg *config.Config, log *slog.Logger) (Voters, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(addr string) Voter { return clients(addr) }, nil
+	return func(addr string) agent.Voter { return clients(addr) }, nil
 }
 
 func dialVoters(cfg *config.Config, token func() string, log *slog.Logger) (func(addr string) peer.Client, error) {

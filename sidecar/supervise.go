@@ -13,14 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/host"
 	"github.com/remora-ha/remora/sidecar/proxy"
 )
-
-// SupervisionTime is the longest time that [Supervise] needs to end a ProxySQL that it
-// cannot fence.
-const SupervisionTime = topology.Duration(15 * time.Second)
 
 // stopTime is how long ProxySQL may take to stop.
 const stopTime = 5 * time.Second
@@ -28,7 +23,7 @@ const stopTime = 5 * time.Second
 // Supervise runs an agent and its ProxySQL so that the proxy cannot outlive the agent. It also does
 // the work of the watchdog. If one of the three ends or the watchdog cannot fence, it ends the
 // others and returns an error. When ctx ends, it stops the agent first, so that it can leave the
-// fleet. SIGHUP is passed to the agent.
+// fleet. SIGHUP is passed to the agent. An end takes at most [agent.SupervisionTime].
 func Supervise(ctx context.Context, agent, proxySQL *exec.Cmd, watchdog proxy.WatchdogConfig, log *slog.Logger) error {
 	runtime.LockOSThread() // the kernel kills the children when this thread ends
 	defer runtime.UnlockOSThread()

@@ -181,12 +181,15 @@ var rules = []rule{
 		imports: model + "api github.com/prometheus/client_golang github.com/prometheus/client_model httpapi/access httpapi/peer " +
 			"httpapi/server internal/async internal/atomicfile internal/dial internal/hooks internal/host " +
 			"internal/metric kv/consul kv/zookeeper mysql mysql/probe mysql/session proxysql raft/consensus " +
-			"raft/ledger sidecar/checkup sidecar/config sidecar/disk sidecar/events sidecar/external sidecar/greeter " +
+			"raft/ledger sidecar/agent sidecar/checkup sidecar/config sidecar/disk sidecar/events sidecar/external sidecar/greeter " +
 			"sidecar/leader sidecar/leader/history sidecar/leader/survey sidecar/lease sidecar/member sidecar/monitor " +
 			"sidecar/preflight sidecar/proxy sidecar/publish sidecar/reporting sidecar/requests sidecar/router " +
 			"sidecar/sites sidecar/status templates web",
 		tests: "api/diagnostics doctor failover/assess failover/replication/decision github.com/go-sql-driver/mysql " +
 			"internal/process sidecar/leader/runner test/fake test/lab"},
+	{pkg: "sidecar/agent",
+		imports: model + "httpapi/peer internal/async raft/ledger sidecar/checkup sidecar/config sidecar/external " +
+			"sidecar/lease sidecar/proxy sidecar/reporting sidecar/router"},
 	{pkg: "sidecar/requests",
 		imports: model + "api api/diagnostics api/event doctor httpapi/peer httpapi/server internal/async mysql mysql/session " +
 			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/rescue " +
@@ -395,7 +398,7 @@ var rules = []rule{
 	{
 		pkg: "test/world",
 		imports: model + "api raft/consensus internal/hooks raft/ledger httpapi/peer proxysql sidecar " +
-			"mysql sidecar/config sidecar/external test/judge " +
+			"mysql sidecar/agent sidecar/config sidecar/external test/judge " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},

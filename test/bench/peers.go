@@ -31,7 +31,7 @@ type contest struct {
 func contests() []Measurement {
 	return []Measurement{
 		{Name: "orchestrator", About: "switchovers, kills, freezes and shutdowns, compared with orchestrator", Times: 10,
-			Run: contest{events: []event{plannedChange, kill, freeze, shutdown}}.run},
+			Run: contest{events: []event{plannedChange, kill, shutdown, freeze}}.run}, // a freeze can end the run of the peer
 		{Name: "orchestrator-30ms", About: "switchovers and kills with a round trip of 30 ms between all hosts", Times: 5,
 			Run: contest{events: []event{plannedChange, kill}, roundTrip: 30 * time.Millisecond}.run},
 		{Name: "websites", About: "people edit WordPress and MediaWiki during switchovers, a rolling restart and kills",

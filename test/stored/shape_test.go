@@ -28,7 +28,7 @@ var storedTypes = map[string]string{
 	"proxysql.json":     "sidecar/proxy.reachedProxy",
 	"lease.json":        "sidecar/lease.Record",
 	"readings.json":     "sidecar/monitor.savedReading",
-	"agent.json":        "sidecar.agentIdentity",
+	"agent.json":        "sidecar/agent.agentIdentity",
 	"sessions.json":     "httpapi/server.browserSession",
 	"token role":        "httpapi/access.Role", // the ledger stores it as a string
 	"kv":                "failover/model/topology.Document",

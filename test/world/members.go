@@ -17,6 +17,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/agent"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/external"
 )
@@ -61,7 +62,7 @@ func configureSpare(cfg *config.Config) {
 
 // startAgent is the part of [node.start] for an agent.
 func (n *node) startAgent(p *process, cfg config.Config, ports external.Ports) (err error) {
-	voters := func(addr string) sidecar.Voter { return peerClient{p, n.w.nodeAt(addr)} }
+	voters := func(addr string) agent.Voter { return peerClient{p, n.w.nodeAt(addr)} }
 	p.agent, err = sidecar.NewAgent(cfg, ports, voters, n.log(), "world")
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func (n *node) startAgent(p *process, cfg config.Config, ports external.Ports) (
 	return nil
 }
 
-// SubmitAgentReport implements sidecar.Voter. A follower does not forward it here.
+// SubmitAgentReport implements agent.Voter. A follower does not forward it here.
 func (c peerClient) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (peer.AgentReply, error) {
 	reply, err := call(ctx, c, func(p *process) (peer.AgentReply, error) { return p.sidecar.SubmitAgentReport(ctx, h) })
 	if err = cmp.Or(err, c.from.enter(ctx)); err == nil && reply.Lease > 0 && !h.Leaves {
@@ -86,7 +87,7 @@ func (c peerClient) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (
 	return reply, err
 }
 
-// AwaitRoutes implements sidecar.Voter.
+// AwaitRoutes implements agent.Voter.
 func (c peerClient) AwaitRoutes(ctx context.Context, r peer.RoutesRequest) (peer.Routes, error) {
 	routes, err := call(ctx, c, func(p *process) (peer.Routes, error) { return p.sidecar.AwaitRoutes(ctx, r) })
 	return routes, cmp.Or(err, c.from.enter(ctx))
