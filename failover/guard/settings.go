@@ -74,7 +74,7 @@ func (k *check) delay() (*reason.Reason, *model.Refusal) {
 
 func (k *check) channel() (*reason.Reason, *model.Refusal) {
 	return reason.If(k.server.IsReplica(),
-		"sets the replication account, the heartbeat period and the retry interval on %s to the values in Remora's configuration",
+		"may set the replication account, the heartbeat period and the retry interval on %s to those in Remora's configuration",
 		k.step.Target), nil
 }
 

@@ -181,5 +181,6 @@ func interruptionEntries(r *model.Recovery) []Entry {
 		return nil
 	}
 	later := phrase.When(w.AtLeast && r.Intent.Kind != model.KindOutage, " at this time or later")
-	return []Entry{{At: w.From, Text: "Writes stopped"}, {At: w.To, Text: "Writes resumed" + later}}
+	stopped := "Writes stopped" + phrase.When(w.AtMost, " after this time") + phrase.When(w.AtLeast, " at this time or earlier")
+	return []Entry{{At: w.From, Text: stopped}, {At: w.To, Text: "Writes resumed" + later}}
 }

@@ -1,15 +1,23 @@
 package proxy
 
 import (
+	"context"
 	"testing"
 
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
 
+type committedProxy struct {
+	*fake.Proxy
+	hasSeen bool
+}
+
+func (p committedProxy) HasSeenTransactions(context.Context) (bool, error) { return p.hasSeen, nil }
+
 func TestTransactionsNeedAttemptsAlsoWhileNoneIsOpen(t *testing.T) {
 	for _, want := range []bool{false, true} {
-		p := &Local{Dependencies: Dependencies{Admin: &fake.Proxy{HasTransactions: want}, Preparing: &Preparations{},
+		p := &Local{Dependencies: Dependencies{Admin: committedProxy{hasSeen: want}, Preparing: &Preparations{},
 			Specs: func() *ledger.Specs { return &ledger.Specs{} }}}
 		if err := p.Prepare(t.Context(), "main"); err != nil {
 			t.Fatal(err)

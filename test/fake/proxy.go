@@ -24,8 +24,6 @@ type Proxy struct {
 	Err   error
 	// Refusal is the error for a route with an older epoch; nil: ErrStaleEpoch.
 	Refusal error
-	// HasTransactions is true if clients have used transactions.
-	HasTransactions bool
 }
 
 func (p *Proxy) Call(name string) error {
@@ -102,8 +100,8 @@ func (p *Proxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxys
 
 func (p *Proxy) AdvisoryLocks(context.Context) (proxysql.Locks, error) { return proxysql.Locks{}, nil }
 
-// HasSeenTransactions returns HasTransactions.
-func (p *Proxy) HasSeenTransactions(context.Context) (bool, error) { return p.HasTransactions, nil }
+// HasSeenTransactions reports none.
+func (p *Proxy) HasSeenTransactions(context.Context) (bool, error) { return false, nil }
 
 func (p *Proxy) EndSessions(context.Context, proxysql.Hostgroups, topology.Addr) (int, error) {
 	return 1, p.Call("end sessions")

@@ -258,6 +258,25 @@ func TestReadyNeedsAPrimaryThatTheSidecarsReach(t *testing.T) {
 	}
 }
 
+func TestAnOutageLastsWhileCommitsWaitAndNoneHasSucceeded(t *testing.T) {
+	blocked := scene.Noon.Add(-time.Second)
+	for name, tt := range map[string]struct {
+		waiting   int
+		committed time.Time
+		want      bool
+	}{
+		"stuck": {3, blocked.Add(-time.Minute), true},
+		"busy":  {3, scene.Noon, false},
+		"idle":  {0, time.Time{}, false},
+	} {
+		b := scene.Three().SemiSync(1).ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting = tt.waiting })
+		b.Case.ObservedWriter.Commits = model.SeenCommits{Primary: scene.At("a"), Last: tt.committed}
+		if got := decision.CommitsWaitSince(b.Assessed(), blocked); got != tt.want {
+			t.Errorf("%s: the outage lasts: %t", name, got)
+		}
+	}
+}
+
 func TestReplicasThatAgreeAreNotReplaced(t *testing.T) {
 	for failed, wantsClone := range map[string]bool{"b": true, "b c": false} {
 		b := tested("b", "c")

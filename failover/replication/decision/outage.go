@@ -53,6 +53,12 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	return in, "the primary recovered before a failover started"
 }
 
+// CommitsWaitSince reports whether commits wait for a replica, and none has succeeded since a time.
+// An outage has then not ended, even if enough replicas are connected again.
+func CommitsWaitSince(c *assess.Cluster, t time.Time) bool {
+	return c.Primary.Fresh() && c.Primary.Commits.Waiting > 0 && !c.SeenCommits().Last.After(t)
+}
+
 // blockedBy returns an outage if no client can write and a finding has one of the codes.
 func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *model.Intent {
 	n := slices.IndexFunc(v.Findings, func(x model.Finding) bool { return slices.Contains(codes, x.Problem()) })

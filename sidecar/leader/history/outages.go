@@ -55,7 +55,7 @@ func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 		in.At, in.LastWritable = o.open.Intent.At, o.open.Intent.LastWritable
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed
 		o.open, o.wasDead = &ledger.Decline{Intent: *in, Error: why}, isDead
-	case o.open != nil && haveWritesReturned(c, v):
+	case o.open != nil && haveWritesReturned(c, v) && !decision.CommitsWaitSince(c, o.open.Intent.LastBlocked):
 		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
 			o.open.Lost = []model.LostPart{{Set: lost, Precision: model.LossEstimated, Message: fmt.Sprintf(
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}

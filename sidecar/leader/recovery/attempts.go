@@ -78,23 +78,18 @@ func (p *Preparer) AwaitPause(ctx context.Context, in *model.Intent) (steps []mo
 	}
 }
 
-// decideOnAttempts reports whether a switchover makes attempts. If the proxies have shown no need
-// for them, it asks the primary again while it waits for long transactions. That adds no round
-// trip.
+// decideOnAttempts reports whether a switchover makes attempts. If the earlier readings have shown
+// no need for them, it looks again while it waits for long transactions. That adds no round trip.
 func (p *Preparer) decideOnAttempts(ctx context.Context, in *model.Intent) bool {
 	if in.Request != "" && p.hasSeenIdleWork.Load() {
 		return true
 	}
-	var idle int
+	var areNeeded bool
 	var asking sync.WaitGroup
-	asking.Go(func() {
-		bounded, cancel := context.WithTimeout(ctx, AskClients)
-		defer cancel()
-		_, idle = p.openTransactions(bounded, in.From)
-	})
+	asking.Go(func() { areNeeded = in.Request != "" && p.needsAttempts(ctx, in.From) })
 	p.AwaitEndOfLongTransactions(ctx, in)
 	asking.Wait()
-	return in.Request != "" && idle > 0 && p.needsAttempts(ctx, in.From)
+	return areNeeded
 }
 
 // WatchClients finds out beside the other preparations whether a switchover needs attempts.
