@@ -50,7 +50,10 @@ func TestTheRoundTripsOfTheLeader(t *testing.T) {
 		want     int
 	}{
 		{0, "begin failover a:3306 to b:3306", 5}, // stop the receivers, read, promote, read, commit
-		{2, "repoint c:3306 to b:3306", 8},        // read, pause, report, close, read, promote, read, commit
+		// Before the pause: read, and ask the proxies for locks, which real servers hide behind the
+		// reading of their transactions. Then: pause, a report in flight, report, close, read, promote,
+		// read, commit.
+		{2, "repoint c:3306 to b:3306", 10},
 	} {
 		var took []time.Duration
 		var trace []string
