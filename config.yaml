@@ -239,8 +239,12 @@ proxysql:
     key: ""
     # The certificate must contain this name. By default it is the host in `admin`.
     server_name: ""
-  # Remora keeps two query rules, with which sessions can change servers after they have read
-  # system variables or inserted rows.
+  # These users of ProxySQL are stateless: outside of a transaction, their statements read nothing
+  # that an earlier one has left, such as LAST_INSERT_ID() or ROW_COUNT(). Their sessions then pass a
+  # switchover without a disconnect. A wrong entry can give wrong results at any time. By default there
+  # are none. See docs/reference/proxysql.md#stateless-users.
+  # stateless_users: [app] # Example
+  # Remora keeps a query rule for each user that counts the statements which are not stateless.
   query_rule: true
   # Remora compares the users and the query rules of all proxies. These keys declare the differences
   # that you intend. See docs/operate/proxies.md.

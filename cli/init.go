@@ -307,6 +307,7 @@ func viewDiscovery(p *page, c *setup.Cluster) {
 	for _, text := range c.Warnings {
 		p.say(0, warn, "Warning: %s.", text)
 	}
+	viewStateless(p, 0, c.StatelessAdvice())
 	p.gap()
 }
 

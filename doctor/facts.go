@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -93,6 +94,7 @@ type Server struct {
 	MaySetFlushLog           bool
 	// Irreversible is read only on a server without a source.
 	Irreversible IrreversibleTables
+	Programs     diagnostics.StoredPrograms // the same
 	// Inventory is read only before a copy to a new server, or before an upgrade.
 	Inventory Inventory
 	// SessionsRefused is why Remora does not send its password to the server. Logins succeed only
@@ -251,8 +253,14 @@ type Proxy struct {
 	Users  []User      `json:"users,omitempty"`
 	// RuleUsers has the users whose statements a query rule can send to each hostgroup.
 	RuleUsers map[int][]string `json:"rule_users,omitempty"`
-	// UsesInsertIDs is true if a statement has used LAST_INSERT_ID() not only to read it.
+	// UsesInsertIDs is true if a statement has used LAST_INSERT_ID() or a similar word.
 	UsesInsertIDs bool `json:"uses_insert_ids,omitempty"`
+	// Pinned are the sessions that keep their connection at this moment.
+	Pinned []diagnostics.PinnedSessions `json:"pinned,omitempty"`
+	// StatelessUsers is the key proxysql.stateless_users. WhyInsertsStay is why their sessions keep
+	// their connection after an INSERT nevertheless.
+	StatelessUsers []string `json:"stateless_users,omitempty"`
+	WhyInsertsStay string   `json:"why_inserts_stay,omitempty"`
 	// RetryingRules has the first query rule with retries that can reach each hostgroup.
 	RetryingRules map[int]int `json:"retrying_rules,omitempty"`
 	// DefaultPasswords are the variables that contain a default password.

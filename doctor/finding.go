@@ -50,7 +50,8 @@ func Catalogue() (list []Check) {
 		checks []Check
 	}{
 		{"Database servers", serverChecks}, {"Replication", replicationChecks}, {"Accounts", accountChecks},
-		{"ProxySQL", proxyChecks}, {"ProxySQL", setupChecks}, {areaSidecars, nodeChecks}, {areaConsul, storeChecks},
+		{"ProxySQL", proxyChecks}, {"ProxySQL", setupChecks}, {"ProxySQL", statelessChecks},
+		{areaSidecars, nodeChecks}, {areaConsul, storeChecks},
 	} {
 		for _, c := range area.checks {
 			c.Area = area.name

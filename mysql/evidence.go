@@ -97,13 +97,17 @@ func (a *actor) sparedSessions(ctx context.Context) func(process) bool {
 
 // attachedSessions returns the sessions that the paused proxies still use. It reads the process
 // list, because MySQL's performance_schema has no ports.
-func (a *actor) attachedSessions(ctx context.Context) (ids []uint64) {
+func (a *actor) attachedSessions(ctx context.Context) []uint64 {
 	if len(a.limits.Attached) == 0 {
 		return nil
 	}
 	list, _ := a.ask(ctx, session.ProcessList) // otherwise the proxies end them with the next route
+	return a.attachedIn(list)
+}
+
+func (a *actor) attachedIn(list sqltext.Result) (ids []uint64) {
 	for _, p := range applicationSessions(list, a.keep()) {
-		if slices.ContainsFunc(a.limits.Attached, func(c topology.Connection) bool { return c.Is(p.user, p.host) }) {
+		if slices.ContainsFunc(a.limits.Attached, func(c topology.Connection) bool { return c.Is(p.id, p.user, p.host) }) {
 			ids = append(ids, p.id)
 		}
 	}

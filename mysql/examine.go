@@ -117,7 +117,7 @@ func (e *examiner) examine(ctx context.Context) error {
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
 		e.variables, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events, e.encryption, e.clock,
-		e.askConditions, e.sequences, e.irreversibleTables,
+		e.askConditions, e.sequences, e.programs, e.irreversibleTables,
 	} {
 		if err := look(ctx, r); err != nil {
 			return err

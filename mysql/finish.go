@@ -24,12 +24,18 @@ const (
 )
 
 // finish waits, at most for `patience`, until the transactions on a primary have ended, before a
-// planned change sets it read-only. The proxies send no new ones. Unless they are drained, it also
-// waits for sessions that keep their connection to become idle.
+// planned change sets it read-only. The proxies send new ones only on the connections that sessions
+// keep. It ends these while they are idle. Unless the proxies are drained, it also waits for other
+// sessions to become idle.
 func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
+	pinned := a.pinnedSessions(ctx)
+	defer pinned.stop()
 	var working []uint64 // sessions that have worked without a pause since the start
 	for began, first := time.Now(), true; ; first = false {
 		sessions, err := a.working(ctx)
+		if client.ErrorNumber(err) != 0 && !isDrained { // transactions may be open, so they get their time
+			async.Sleep(ctx, patience-time.Since(began))
+		}
 		if err != nil {
 			return err
 		}
@@ -44,10 +50,13 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 		}
 		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
 		working = still
-		if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
+		poll := finishPoll
+		if pinned.endIdle(ctx, sessions) {
+			poll = pinnedPoll
+		} else if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
 			return nil
 		}
-		if time.Since(began) >= patience || !async.Sleep(ctx, finishPoll) {
+		if time.Since(began) >= patience || !async.Sleep(ctx, poll) {
 			return nil
 		}
 	}
@@ -92,14 +101,14 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 	})
 }
 
-// OpenTransactions counts the sessions of applications that have a transaction, and those of them
-// that execute no statement.
-func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (open, idle int, err error) {
+// OpenTransactions returns the sessions of applications that have a transaction, and counts those of
+// them that execute no statement.
+func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (open []uint64, idle int, err error) {
 	err = s.as(ctx, "read transactions", addr, func(ctx context.Context, a *actor) error {
 		sessions, err := a.working(ctx)
 		for _, p := range sessions {
 			if p.open && p.isWorking() {
-				open++
+				open = append(open, p.id)
 			}
 			if p.open && p.command == "Sleep" {
 				idle++

@@ -167,25 +167,6 @@ func (s *Servers) LongTransactions(ctx context.Context, addr topology.Addr) (lis
 	return list, err
 }
 
-// insertIDUsers counts the triggers and routines that use the last insert ID, or whose text is not
-// visible. The ID may be that of an earlier statement.
-const insertIDUsers = "SELECT (SELECT COUNT(*) FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA <> 'sys'" +
-	" AND (UPPER(ACTION_STATEMENT) LIKE '%LAST_INSERT_ID%' OR UPPER(ACTION_STATEMENT) LIKE '%@@%IDENTITY%')) + " +
-	"(SELECT COUNT(*) FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA NOT IN ('sys', 'mysql')" +
-	" AND (ROUTINE_DEFINITION IS NULL OR UPPER(ROUTINE_DEFINITION) LIKE '%LAST_INSERT_ID%'" +
-	" OR UPPER(ROUTINE_DEFINITION) LIKE '%@@%IDENTITY%')) AS n"
-
-// RemembersInsertIDs reports whether triggers or routines may use an ID that an earlier statement
-// of their session created.
-func (s *Servers) RemembersInsertIDs(ctx context.Context, addr topology.Addr) (uses bool, err error) {
-	err = s.as(ctx, "read triggers and routines", addr, func(ctx context.Context, a *actor) error {
-		found, err := a.ask(ctx, a.session.Limited(ctx, insertIDUsers))
-		uses = len(found) != 1 || found.First()["n"] != "0"
-		return err
-	})
-	return uses, err
-}
-
 // lockHolders returns the sessions that may hold a lock. Those with an open transaction come first,
 // then the oldest.
 func lockHolders(list, open sqltext.Result, users ...string) []process {

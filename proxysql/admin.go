@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/login"
@@ -45,19 +46,20 @@ type Admin struct {
 	passwords    lastPasswords
 
 	// The following fields belong to the holder of the token.
-	conn          *client.Conn // nil: not connected
-	tickets       int
-	recent        [manyChanges]time.Time // times of the last writes of routes, the newest at the end
-	version       string
-	tables        map[string]bool // the tables of this ProxySQL
-	unrestored    []statement     // see restoreMonitored
-	cluster       clustering
-	experience    experience
-	checked       time.Time // when cluster and variables were last read
-	ruleChecked   time.Time // when the query rules were last checked
-	testedLogin   testedLogin
-	easing        map[string]bool // the clusters that are being switched over, see AllowSessionMoves
-	usesInsertIDs bool            // an application has used LAST_INSERT_ID() in a later statement
+	conn        *client.Conn // nil: not connected
+	tickets     int
+	recent      [manyChanges]time.Time // times of the last writes of routes, the newest at the end
+	version     string
+	tables      map[string]bool // the tables of this ProxySQL
+	unrestored  []statement     // see restoreMonitored
+	cluster     clustering
+	experience  experience
+	checked     time.Time // when cluster and variables were last read
+	ruleChecked time.Time // when the query rules were last checked
+	testedLogin testedLogin
+	stateUse    map[string]diagnostics.StateUse // by user
+	keptRules   Rules                           // the choices at the last check of the query rules
+	temporary   temporaryChanges
 
 	variables     map[string]string // the runtime values of the requirements
 	whyNoLoad     string            // why Remora cannot meet them; empty if it can
@@ -84,7 +86,8 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 	}
 	a := &Admin{cfg: cfg, log: log.With("proxysql", cfg.Addr), onBreak: onBreak, token: make(chan struct{}, 1),
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
-		easing: map[string]bool{}, lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{},
+		temporary:    temporaryChanges{switching: map[string]bool{}},
+		lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{},
 		setUpWriters: map[int]bool{}}
 	a.token <- struct{}{}
 	return a
@@ -203,6 +206,7 @@ func (a *Admin) readClustering(ctx context.Context) error {
 func (a *Admin) drop() {
 	clear(a.lastReadings)
 	clear(a.setUpWriters)
+	a.ruleChecked = time.Time{} // a restart of ProxySQL removes the rules
 	if a.conn != nil {
 		a.conn.Close()
 		a.conn = nil

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/async"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // attempts limits how often an operation is repeated because somebody else wrote between its
@@ -59,7 +57,8 @@ func (a *Admin) prepareApply(t *task) {
 	if !t.wasWriterIdle {
 		t.addrs = attachedTo(t.state, t.route, t.hg)
 	}
-	if t.state.applied != t.route.Epoch || t.state.epoch != t.route.Epoch {
+	wasInterrupted := t.state.ticket != "" // so the differences can be Remora's own
+	if t.state.applied != t.route.Epoch || t.state.epoch != t.route.Epoch || wasInterrupted {
 		return
 	}
 	held := t.route
@@ -103,7 +102,7 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 		switch {
 		case t.plan.settled(s, t.route.Epoch):
 			settled = append(settled, t)
-			if s.applied != t.route.Epoch {
+			if s.applied != t.route.Epoch || s.ticket != "" {
 				confirmed = append(confirmed, guard{t.subject, t.route.Epoch, s.ticket})
 			}
 		case t.written == attempts:
@@ -129,7 +128,7 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 		a.forgetConnections(ctx)
 	}
 	for _, t := range settled {
-		t.state.applied, t.settled = t.route.Epoch, true
+		t.state.applied, t.state.ticket, t.settled = t.route.Epoch, "", true
 		t.state.isWriterIdle, t.state.attached = false, nil
 		if t.route.Mode == topology.Paused {
 			t.state.isWriterIdle, t.state.attached = a.awaitIdleWriter(ctx, t.hg, t.route.IdleWait.D())
@@ -171,35 +170,6 @@ func (a *Admin) forgetConnections(ctx context.Context) {
 	if err != nil {
 		a.log.Warn("idle connections not closed", "error", err)
 	}
-}
-
-// idleChecks is how often drain looks at least, so that running statements of a few
-// milliseconds end.
-const idleChecks = 4
-
-// awaitIdleWriter waits, up to a limit, until no session has a connection to a server of the writer
-// hostgroup. Otherwise it returns the connections that remain, as far as they are known.
-func (a *Admin) awaitIdleWriter(ctx context.Context, hg Hostgroups, limit time.Duration) (isDrained bool,
-	_ []topology.Connection) {
-	for began, n := time.Now(), 0; n < idleChecks || time.Since(began) < limit; n++ {
-		if n >= idleChecks {
-			async.Sleep(ctx, limit/20)
-		}
-		if a.hasManyChanges() { // other clusters are waiting
-			return false, nil
-		}
-		rows, err := a.query(ctx, 1, statement{"read the connection pool", fmt.Sprintf(
-			"SELECT COUNT(*) FROM stats_mysql_connection_pool WHERE hostgroup = %d AND ConnUsed > 0", hg.Writer)})
-		if err != nil || len(rows) != 1 || rows[0][0] == "0" {
-			return err == nil && len(rows) == 1, nil
-		}
-	}
-	rows, _ := a.listSessions(ctx, 3, statement{"read sessions", fmt.Sprintf( // without them, the next route ends the sessions
-		"SELECT user, l_srv_host, l_srv_port FROM stats_mysql_processlist WHERE hostgroup = %d AND l_srv_port > 0 LIMIT %d",
-		hg.Writer, topology.MaxAttached)})
-	return false, xslices.Map(rows, func(r []string) topology.Connection {
-		return topology.Connection{User: r[0], Host: r[1], Port: ints(r[2:])[0]}
-	})
 }
 
 // conclude completes the task of an applied route. If sessions on a closed server could still
@@ -286,6 +256,7 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	p.RuleUsers, p.OtherHostgroups = a.experience.ruleUsersOf(hg, p.Users), a.experience.otherHostgroups(route, hg)
 	p.Unused, p.ClientLimit = a.experience.unused(route, hg), a.experience.clientLimit
 	p.KillsOnDisconnect, p.RepeatsWrites = a.variables[killOnDisconnect] == "true", a.whyRepeats(hg)
+	p.IsUnconfirmed = s.ticket != ""
 	p.Version, p.NewestEpoch, p.Rows = a.version, s.epoch, notableRows(s, route, hg)
 	return withServers(p, route.Rows)
 }

@@ -23,11 +23,19 @@ type Config struct {
 	TLS         *tls.Config // nil: the connection is not encrypted
 	// Timeout bounds one statement, and making a connection; 0: DefaultTimeout.
 	Timeout time.Duration
-	// QueryRule adds a query rule with which sessions that read system variables can share
-	// connections.
-	QueryRule bool
+	// Rules returns the current choices for Remora's query rules. Only a sidecar sets it. Without it,
+	// the Admin leaves these rules alone, and ends a temporary change only on request.
+	Rules func() Rules
 	// OpenFiles returns how many files ProxySQL may open; nil or 0: that is unknown.
 	OpenFiles func() int
+}
+
+// Rules says which query rules Remora keeps.
+type Rules struct {
+	// CountsStatements keeps a rule for each user that counts the statements which are not stateless.
+	CountsStatements bool
+	// StatelessUsers are those whose sessions may lose their connection between two statements.
+	StatelessUsers []string
 }
 
 // Hostgroups are the hostgroups of one cluster.

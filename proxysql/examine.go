@@ -27,6 +27,7 @@ func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 			return doctor.Proxy{Error: topology.ErrorText(err)}
 		}
 	}
+	p.Pinned, _ = a.pinnedSessions(ctx, nil) // they only give a hint
 	return p
 }
 
@@ -124,10 +125,9 @@ func (a *Admin) byGroup(ctx context.Context, query string) (map[int]int, error) 
 }
 
 func (a *Admin) examineRules(ctx context.Context, p *doctor.Proxy) (err error) {
-	if _, err := a.readInsertIDs(ctx); err != nil {
+	if err := a.examineStateless(ctx, p); err != nil {
 		return err
 	}
-	p.UsesInsertIDs = a.usesInsertIDs
 	p.RetryingRules, err = a.byGroup(ctx, readRetryingRules)
 	return err
 }

@@ -2,8 +2,8 @@ package proxysql
 
 import (
 	"context"
-	"fmt"
-	"strconv"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -13,9 +13,9 @@ import (
 // maxKeptGroups limits the number of listed groups of sessions.
 const maxKeptGroups = 100
 
-// PinnedSessions lists the idle sessions that keep their connection to a server, by account, client
-// and cause, and also busy ones with a long advisory lock. They cannot move to another server.
-// It changes nothing.
+// PinnedSessions lists the sessions that keep their connection to a server, by account, client and
+// cause. They cannot move to another server. Those with a short advisory lock are left out. A
+// user whose statements were not stateless also has an entry without sessions.
 func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error) {
 	locks, err := a.AdvisoryLocks(ctx)
 	if err != nil {
@@ -26,54 +26,64 @@ func (a *Admin) PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSession
 		return nil, err
 	}
 	defer end()
-	rows, err := a.listSessions(ctx, 5, statement{"read idle sessions",
-		"SELECT user, cli_host, hostgroup, status_flags, COUNT(*) FROM stats_mysql_processlist " +
-			fmt.Sprintf("WHERE (command = 'Sleep' AND (status_flags & %d) = 0 OR SessionID IN (%s)) AND srv_host <> '' "+
-				"GROUP BY 1, 2, 3, 4 ORDER BY status_flags & %[1]d DESC, 5 DESC LIMIT %[3]d", advisoryLock,
-				xslices.Join(locks.Long, ", ", strconv.Itoa), maxKeptGroups)})
+	return a.pinnedSessions(ctx, locks.Long)
+}
+
+func (a *Admin) pinnedSessions(ctx context.Context, longLocks []int) ([]diagnostics.PinnedSessions, error) {
+	connections, hidden, err := a.readConnections(ctx, anyHostgroup)
+	if err != nil {
+		return nil, err
+	}
+	whyInsertsStay, err := a.whyInsertsStay(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var list []diagnostics.PinnedSessions
-	for _, r := range rows {
-		n := ints(r[2:])
-		why := keptFor(n[1])
-		if why == "" && a.cluster.copies(queryRules, mysqlVariables) { // Remora cannot let such a session move
-			why = "recent INSERT with an auto-increment ID (temporary)"
+	for _, c := range connections {
+		why, mayGain := c.whyKept(whyInsertsStay == "")
+		if why == "" || (c.hasLock() && !slices.Contains(longLocks, c.session)) {
+			continue
 		}
-		list = append(list, diagnostics.PinnedSessions{User: r[0], Client: r[1], Hostgroup: n[0], Reason: why, Count: n[2],
-			HasLock: n[1]&advisoryLock != 0})
+		list = append(list, diagnostics.PinnedSessions{User: c.User, Client: c.client, Hostgroup: c.hostgroup, Server: c.server,
+			Reason: why, Count: 1, HasLock: c.hasLock(), MayGain: mayGain && !slices.Contains(a.rules().StatelessUsers, c.User)})
+	}
+	list = diagnostics.MergeSessions(list)
+	hasLock := func(s diagnostics.PinnedSessions) bool { return s.HasLock }
+	list = append(xslices.Filter(list, hasLock), slices.DeleteFunc(list, hasLock)...)
+	list = list[:min(len(list), maxKeptGroups)]
+	for n, s := range list {
+		list[n].State = a.stateUse[s.User]
+	}
+	for _, group := range slices.Sorted(maps.Keys(hidden)) {
+		list = append(list, diagnostics.PinnedSessions{Hostgroup: group, Count: hidden[group], IsHidden: true,
+			Reason: "ProxySQL shows only the connection of a session's last statement"})
+	}
+	for _, user := range slices.Sorted(maps.Keys(a.stateUse)) { // it may have such sessions on another proxy
+		if use := a.stateUse[user]; use.IsSeen {
+			list = append(list, diagnostics.PinnedSessions{User: user, State: use})
+		}
 	}
 	return list, nil
 }
 
-const advisoryLock = 0x40
-
-// connectionFlags are the bits of status_flags that make a session keep its connection, from
-// include/mysql_connection.h of ProxySQL 2.7.
-var connectionFlags = []struct {
-	flag int
-	why  string
-}{
-	{0x4, "user variable"},
-	{0x8, "PREPARE"},
-	{0x10, "LOCK TABLES"},
-	{0x20, "temporary table"},
-	{advisoryLock, "GET_LOCK"},
-	{0x80, "SET statement that ProxySQL does not track"},
-	{0x100, "sql_log_bin=0"},
-	{0x200, "SQL_CALC_FOUND_ROWS"},
-	{0x400, "multiplexing is off for the hostgroup"},
-}
-
-// keptFor returns why a session keeps its connection. It returns "" if the reason is temporary: an
-// INSERT with a new ID, a warning, or a transaction with or without savepoints.
-func keptFor(flags int) string {
+// whyKept returns why a session cannot change servers; empty if it can after its statement or its
+// transaction. mayGain says that the declaration of a stateless user could remove that reason.
+func (c connection) whyKept(areInsertsReleased bool) (why string, mayGain bool) {
 	var words []string
 	for _, k := range connectionFlags {
-		if flags&k.flag != 0 {
+		if c.flags&k.flag != 0 {
 			words = append(words, k.why)
 		}
 	}
-	return strings.Join(words, ", ")
+	switch {
+	case len(words) > 0:
+		return strings.Join(words, ", "), c.flags == userVariable
+	case areInsertsReleased || c.isNeverShared:
+		return "", false
+	case c.hasInsertID:
+		return "recent INSERT with a new ID", true
+	case c.isIdle && !c.isExtended:
+		return "recent INSERT with a new ID, or open transaction", true
+	}
+	return "", false
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -13,6 +14,8 @@ type Layout struct {
 	Servers []Member     // without those that are OFFLINE_HARD
 	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups
 	Used    []int        // the hostgroups of all servers, users and query rules
+	// Pinned are the sessions that keep their connection at this moment; nil if they cannot be read.
+	Pinned []diagnostics.PinnedSessions
 }
 
 // Member is a server in a hostgroup.
@@ -52,6 +55,9 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		"UNION SELECT default_hostgroup FROM mysql_users "+
 		"UNION SELECT destination_hostgroup FROM mysql_query_rules WHERE destination_hostgroup IS NOT NULL") {
 		l.Used = append(l.Used, ints(r)[0])
+	}
+	if err == nil {
+		l.Pinned, _ = a.pinnedSessions(ctx, nil)
 	}
 	return l, err
 }

@@ -2,7 +2,6 @@ package proxysql
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -49,8 +48,7 @@ func (a *Admin) lockingSessions(ctx context.Context) ([]int, error) {
 		return nil, err
 	}
 	defer end()
-	rows, err := a.listSessions(ctx, 1, statement{"read sessions with a lock", fmt.Sprintf(
-		"SELECT SessionID FROM stats_mysql_processlist WHERE status_flags & %d AND srv_host <> '' ORDER BY 1 LIMIT %d",
-		advisoryLock, mostAttached)})
-	return xslices.Map(rows, func(row []string) int { return ints(row)[0] }), err
+	list, _, err := a.readConnections(ctx, anyHostgroup)
+	list = xslices.Filter(list, connection.hasLock)
+	return xslices.Map(list, func(c connection) int { return c.session }), err
 }

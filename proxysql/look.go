@@ -120,22 +120,37 @@ func (a *Admin) check(ctx context.Context, mayChange bool) error {
 			return err
 		}
 	}
-	if err := a.readExperience(ctx); err != nil || !mayChange {
+	if err := a.readExperience(ctx); err != nil {
 		return err
+	}
+	if a.cfg.Rules != nil {
+		a.checkOwnSettings(ctx, mayChange)
+	}
+	if !mayChange {
+		return nil
 	}
 	if err := a.noteForwarding(ctx); err != nil {
 		a.log.Warn("fast forward not checked", "error", err)
 	}
-	if a.cfg.QueryRule && time.Since(a.ruleChecked) > checkRule {
-		a.ruleChecked = time.Now()
-		if err := a.addRules(ctx); err != nil {
-			a.log.Warn("query rules not added", "error", err)
-		}
-		if _, err := a.adjustInserts(ctx); err != nil {
-			a.log.Warn("insert delay not adjusted", "error", err)
+	return nil
+}
+
+// checkOwnSettings keeps Remora's query rules, and ends its temporary changes. It also looks for
+// those that it does not expect: a person can save them during a switchover, and load them later.
+func (a *Admin) checkOwnSettings(ctx context.Context, isManaged bool) {
+	rules := a.cfg.Rules()
+	isDue := isManaged && (time.Since(a.ruleChecked) > checkRule || !slices.Equal(rules.StatelessUsers, a.keptRules.StatelessUsers))
+	if isDue {
+		a.ruleChecked, a.keptRules = time.Now(), rules
+		if err := a.keepRules(ctx, rules); err != nil {
+			a.log.Warn("query rules not adjusted", "error", err)
 		}
 	}
-	return nil
+	if isDue || a.temporary.isDue() {
+		if err := a.endTemporary(ctx); err != nil {
+			a.log.Warn("temporary change not ended", "error", err)
+		}
+	}
 }
 
 // settles reports whether the route was already written, so that this read only verifies it.

@@ -113,12 +113,18 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	if err != nil || dryRun {
 		return p.changes, err
 	}
+	if isLast { // the table with the old values is dropped
+		a.temporary = temporaryChanges{switching: map[string]bool{}}
+		if err := a.restoreVariables(ctx); err != nil {
+			return p.changes, err
+		}
+	}
 	list := xslices.Map(p.statements(of, states[0].hasTable, isLast),
 		func(text string) statement { return statement{"release " + route.Cluster, text} })
 	if err := a.change(ctx, []subject{of}, list...); err != nil {
 		return p.changes, err
 	}
-	a.tables["remora_epoch"], a.checked = states[0].hasTable && !isLast, time.Time{}
+	a.tables["remora_epoch"], a.checked, a.ruleChecked = states[0].hasTable && !isLast, time.Time{}, time.Time{}
 	delete(a.setUpWriters, hg.Writer)
 	if states, err = a.read(ctx, reading{of: []subject{of}}); err != nil {
 		return p.changes, err

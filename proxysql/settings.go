@@ -53,7 +53,7 @@ func fixFor(list ...requirement) diagnostics.Fix {
 	})}
 }
 
-// describeSetUp lists what setUp and addRules would change, or what a person must run in its place.
+// describeSetUp lists what setUp and keepRules would change, or what a person must run in its place.
 func (a *Admin) describeSetUp() []string {
 	list := xslices.Map(a.unmet(), func(r requirement) string {
 		change := fmt.Sprintf("set %s to %s (currently %s), %s", r.name, r.value, a.variables[r.name], r.effect)
@@ -62,11 +62,7 @@ func (a *Admin) describeSetUp() []string {
 		}
 		return fmt.Sprintf("you must %s. Remora does not, because %s. Run: %s", change, a.whyNoLoad, fixFor(r))
 	})
-	if a.cfg.QueryRule {
-		list = append(list, "put Remora's two query rules before all others, unless they exist. They route nothing: one "+
-			"lets sessions that read system variables move, and one counts uses of LAST_INSERT_ID()")
-	}
-	return list
+	return append(list, a.describeRules()...)
 }
 
 // setUp meets the requirements once for each start of ProxySQL and each cluster whose writer is

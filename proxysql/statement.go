@@ -73,10 +73,10 @@ func (gs guards) seize() statement {
 		" ON CONFLICT (cluster) DO UPDATE SET applied = 0, ticket = excluded.ticket"}
 }
 
-// confirm records that the epochs were read back.
+// confirm records that the epochs were read back, and that no operation is under way.
 func (gs guards) confirm() statement {
 	return statement{"confirm the epoch",
-		"UPDATE remora_epoch SET applied = epoch WHERE (cluster, epoch, ticket) IN (VALUES " + gs.rows() + ")"}
+		"UPDATE remora_epoch SET applied = epoch, ticket = '' WHERE (cluster, epoch, ticket) IN (VALUES " + gs.rows() + ")"}
 }
 
 // insert adds rows. All of them are OFFLINE_HARD until update sets their status.

@@ -241,6 +241,7 @@ func openProxy(cfg *config.Config, ports *external.Ports, passwords *logins, log
 	if err != nil {
 		return err
 	}
+	adapter.Rules = func() proxysql.Rules { return cfg.Current().ProxySQL.Rules() }
 	adapter.LatestLogin = func() (string, string) {
 		p := passwords.current.Load()
 		return p.proxyUser, p.proxy

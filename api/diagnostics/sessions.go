@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // PinnedSessions are idle sessions of one account and client that keep their connection to a server
@@ -15,20 +17,34 @@ type PinnedSessions struct {
 	Client string `json:"client"`
 	// Hostgroup is the hostgroup of their connections.
 	Hostgroup int `json:"hostgroup"`
-	// Reason is the reason. It is empty if the sessions keep their connection only for a short time:
-	// in a transaction, or after an insert with a new ID.
+	// Server is the server of their connections.
+	Server topology.Addr `json:"server,omitempty"`
+	// Reason is the reason. It is empty if the sessions keep their connection only for a short time,
+	// as in a transaction.
 	Reason string `json:"reason,omitempty"`
 	// Count is the number of sessions.
 	Count int `json:"count"`
 	// HasLock is true if the sessions hold an advisory lock (GET_LOCK).
 	HasLock bool `json:"has_lock,omitempty"`
+	// IsHidden is true for connections that ProxySQL's process list does not show. Their account, their
+	// client and their locks are unknown.
+	IsHidden bool `json:"is_hidden,omitempty"`
+	// MayGain is true if the sessions might change servers once their account is in
+	// proxysql.stateless_users.
+	MayGain bool `json:"may_gain,omitempty"`
+	// State is what Remora has counted for the account. Only a proxy sets it, for the leader.
+	State StateUse `json:"state,omitzero"`
 }
+
+// IsEvidence reports whether the entry has no sessions, and only carries State.
+func (s PinnedSessions) IsEvidence() bool { return s.Count == 0 }
 
 // MergeSessions combines the sessions of the same client on several proxies. The client with the
 // most sessions comes first.
 func MergeSessions(list []PinnedSessions) []PinnedSessions {
 	var merged []PinnedSessions
 	for _, s := range list {
+		s.State = StateUse{} // each proxy has its own
 		i := slices.IndexFunc(merged, func(m PinnedSessions) bool { m.Count = s.Count; return m == s })
 		if i < 0 {
 			merged = append(merged, s)
@@ -43,7 +59,10 @@ func MergeSessions(list []PinnedSessions) []PinnedSessions {
 // String names the client: "shop@10.0.0.7 (temporary table)".
 func (s PinnedSessions) String() string {
 	text := s.User + "@" + s.Client
-	if s.Count > 1 {
+	if s.IsHidden {
+		text = "unknown clients"
+	}
+	if s.Count > 1 || s.IsHidden {
 		text = fmt.Sprintf("%d from %s", s.Count, text)
 	}
 	if s.Reason != "" {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -103,6 +104,20 @@ func Discover(ctx context.Context, s Source) (c *Cluster, err error) {
 	semi := c.Servers[0].state.SemiSync
 	c.UsesSemiSync = semi.SourceEnabled && max(len(c.Servers)-1, semi.Clients) >= 2
 	return c, nil
+}
+
+// StatelessAdvice says which users would gain from proxysql.stateless_users. Remora has counted no
+// statement yet, so it suggests none of them.
+func (c *Cluster) StatelessAdvice() []string {
+	pinned := xslices.Filter(c.Proxy.Pinned, func(s diagnostics.PinnedSessions) bool {
+		return slices.Contains(c.Servers[0].Hostgroups, s.Hostgroup)
+	})
+	advice := diagnostics.StatelessAdvice(pinned, diagnostics.StoredPrograms{}, time.Now())
+	if len(advice) == 0 {
+		advice = []string{"a switchover disconnects the sessions that have read a system variable or inserted a row, " +
+			"unless their user is declared stateless; Remora has found none now"}
+	}
+	return append(advice, "Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")
 }
 
 // Close removes a temporary file.

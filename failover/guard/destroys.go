@@ -173,15 +173,15 @@ func (k *check) limitKillsForReadOnly() string {
 	if t := k.RecentTest(server.Addr); t != nil && isPlanned {
 		limits.PrivilegedUsers = xslices.Map(t.Privileged, func(s model.PrivilegedSession) string { return s.User })
 	}
-	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", server.Addr)
-	if !limits.KeepsClients {
-		return fmt.Sprintf("%s; then ends all sessions there, so that clients connect to the new primary", text)
-	}
 	limits.Attached = nil
 	for _, p := range k.Snapshot.Proxies {
 		if isPlanned && p.Epoch >= k.Snapshot.Route.Epoch { // a silent proxy may still show an earlier pause
 			limits.Attached = append(limits.Attached, p.Attached...)
 		}
+	}
+	text := fmt.Sprintf("interrupts the writes on %s that it can roll back, and waits for the others", server.Addr)
+	if !limits.KeepsClients {
+		return fmt.Sprintf("%s; then ends all sessions there, so that clients connect to the new primary", text)
 	}
 	return text + phrase.When(isPlanned, "; then ends the sessions that ProxySQL cannot move")
 }

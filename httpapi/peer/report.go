@@ -180,6 +180,9 @@ type PrepareRequest struct {
 	// Transactions is set when the proxy has paused writes: wait for open transactions, at most for
 	// this time.
 	Transactions topology.Duration `json:"transactions,omitempty"`
+	// KeepsInserts is true if sessions must keep their connection after an INSERT, even those of
+	// stateless users.
+	KeepsInserts bool `json:"keeps_inserts,omitempty"`
 	// Hold asks the proxy to hold writes instead.
 	Hold Hold `json:"hold,omitzero"`
 }

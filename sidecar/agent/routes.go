@@ -142,7 +142,7 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 }
 
 func (a *Agent) prepare(ctx context.Context, cluster, id string) {
-	if err := a.Local.Prepare(ctx, cluster); err != nil {
+	if err := a.Local.Prepare(ctx, cluster, false); err != nil {
 		a.log.Warn("cannot prepare proxy for switchover", "cluster", cluster, "error", err)
 	}
 	a.mu.Lock()

@@ -203,9 +203,11 @@ type ProxySQL struct {
 	Password Secret            `yaml:"password"`
 	Timeout  topology.Duration `yaml:"timeout"`
 	TLS      TLS               `yaml:"tls"`
-	// QueryRule keeps a query rule that lets sessions change servers after they read system
-	// variables.
+	// QueryRule keeps the query rules that count the statements which are not stateless.
 	QueryRule bool `yaml:"query_rule"`
+	// StatelessUsers are the users whose statements read nothing that an earlier one has left, outside
+	// of a transaction.
+	StatelessUsers []string `yaml:"stateless_users,omitempty"`
 	// DrainTime is how long the proxy still routes writes after /health/ready has begun to fail
 	// because the node leaves. Load balancers and clients need this time to move.
 	DrainTime topology.Duration `yaml:"drain_time"`
@@ -221,13 +223,18 @@ func (p *ProxySQL) IsPrivate() bool {
 	return p.IsLocal() || p.TLS.Mode == session.TLSRequired || p.TLS.Mode == session.TLSVerify
 }
 
+// Rules returns the choices for Remora's query rules.
+func (p *ProxySQL) Rules() proxysql.Rules {
+	return proxysql.Rules{CountsStatements: p.QueryRule, StatelessUsers: p.StatelessUsers}
+}
+
 // TLS specifies how to encrypt a connection in the MySQL protocol.
 type TLS = session.TLS
 
 // Adapter returns the configuration of the connection to the admin interface. It reads the password
 // and the TLS files.
 func (p *ProxySQL) Adapter() (c proxysql.Config, err error) {
-	c = proxysql.Config{Addr: p.Admin, User: p.User, Timeout: p.Timeout.D(), QueryRule: p.QueryRule}
+	c = proxysql.Config{Addr: p.Admin, User: p.User, Timeout: p.Timeout.D()}
 	if p.IsLocal() {
 		c.OpenFiles = func() int { return process.OpenFilesLimit("proxysql") }
 	}

@@ -11,7 +11,8 @@ import (
 // them. Read their values from [Config.Current]. The fleet has its own copy of the clusters.
 var reloadable = []string{
 	"secret", "tls", "accept_old", "mysql", "discovery", "commands", "sites", "proxysql.user", "proxysql.password", "proxysql.drain_time",
-	"proxysql.compare", "log.level", "join", "nodes", "agent.token", "agent.leave_on_stop", "clusters", "policy", "mode",
+	"proxysql.compare", "proxysql.stateless_users", "log.level", "join", "nodes", "agent.token", "agent.leave_on_stop",
+	"clusters", "policy", "mode",
 }
 
 // Current returns the configuration after the last [Config.Reload]. Only the settings that a reload

@@ -233,6 +233,12 @@ func (c *Config) validateAdapters(report reportFunc) {
 			report("proxysql.tls", "%v", err)
 		}
 	}
+	for _, user := range c.ProxySQL.StatelessUsers {
+		if user == "" || user != strings.TrimSpace(user) || strings.ContainsAny(user, "*?%,") {
+			report("proxysql.stateless_users", "%q is not the name of one user; list the exact names from mysql_users, "+
+				"without patterns", user)
+		}
+	}
 	if err := c.ProxySQL.Compare.Validate(); err != nil {
 		report("proxysql.compare", "%v", err)
 	}

@@ -115,7 +115,8 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if r.DryRun {
 		reply.Readiness = v.Readiness
 		if r.Kind == model.KindSwitchover && v.Decision.Intent != nil {
-			reply.Disconnects, reply.Transactions = ctl.preparer.ClientsOf(ctx, &c.Snapshot)
+			clients := ctl.preparer.ClientsOf(ctx, &c.Snapshot)
+			reply.Disconnects, reply.Transactions, reply.Stateless = clients.Disconnects, clients.Transactions, clients.Stateless
 			reply.DirectUsers = ctl.preparer.DirectUsers(ctx, &c.Snapshot)
 		}
 		return reply, nil

@@ -109,7 +109,6 @@ func NewDirect(cfg *config.Config) (*Direct, error) {
 		if err != nil {
 			return nil, err
 		}
-		adapter.QueryRule = false
 		d.admin = proxysql.New(adapter, nil, nil)
 	}
 	return d, nil

@@ -14,33 +14,45 @@ import (
 // transactionPoll is the interval at which open transactions are counted while writes wait.
 const transactionPoll = 5 * time.Millisecond
 
-// unfinished returns the sessions that are in a transaction or have a short advisory lock, as far
-// as the proxy shows that. If sessions also keep their connection after inserts, it shows only
-// locks.
+// unfinished returns the sessions that may be in a transaction or have a short advisory lock. The
+// plain process list shows a transaction only while an INSERT cannot be the reason for a connection.
+// The primary then shows the transactions, from their first statement on.
 func (p *Dependencies) unfinished(ctx context.Context, cluster string) ([]proxysql.AttachedSession, error) {
 	list, err := p.Admin.AttachedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups)
 	seen := p.Preparing.sessionsOf(cluster)
 	return xslices.Filter(list, func(s proxysql.AttachedSession) bool {
-		if s.HasLock {
+		switch {
+		case s.IsHidden:
+			return seen.locks.HasShort
+		case s.HasLock:
 			return !slices.Contains(seen.locks.Long, s.ID)
+		case s.IsExact:
+			return s.IsInTransaction
 		}
-		return seen.areEased && s.IsIdle
+		return seen.areInsertsReleased && s.IsIdle && !s.IsKept
 	}), err
 }
 
-// awaitFinished waits at most until a time, and returns how many sessions are still unfinished.
+// awaitFinished waits at most until a time, and returns how many sessions were unfinished at each
+// reading. A session that keeps its connection can begin new transactions while writes wait. A
+// failed reading shows no end.
 func (p *Dependencies) awaitFinished(ctx context.Context, cluster string, until time.Time) (int, error) {
+	var awaited []int // nil before the first reading
 	for {
 		list, err := p.unfinished(ctx, cluster)
-		if err != nil || len(list) == 0 || !time.Now().Before(until) || !async.Sleep(ctx, transactionPoll) {
-			return len(list), err
+		if err == nil {
+			awaited = xslices.Map(xslices.Filter(list, func(s proxysql.AttachedSession) bool {
+				return awaited == nil || s.HasLock || slices.Contains(awaited, s.ID)
+			}), func(s proxysql.AttachedSession) int { return s.ID })
+		}
+		if (err == nil && len(awaited) == 0) || !time.Now().Before(until) || !async.Sleep(ctx, transactionPoll) {
+			return len(awaited), err
 		}
 	}
 }
 
 // AwaitTransactions returns when the paused writer has no transaction and no short advisory lock,
 // or after the time limit. MariaDB itself does not report a transaction before its first statement.
-// ProxySQL does not either, but the session keeps its connection.
 func (p *Dependencies) AwaitTransactions(ctx context.Context, cluster string, limit time.Duration) error {
 	_, err := p.awaitFinished(ctx, cluster, time.Now().Add(limit))
 	return err
@@ -72,7 +84,7 @@ func (p *Local) Drain(ctx context.Context, cluster string, epoch uint64, length 
 	case <-time.After(length):
 	case <-ctx.Done():
 	}
-	if !isHeld || unfinished > 0 {
+	if !isHeld || unfinished > 0 || err != nil {
 		p.EndDrain(cluster)
 	}
 	return unfinished, isHeld, err

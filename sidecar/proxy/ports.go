@@ -21,8 +21,10 @@ type Admin interface {
 	Fence(ctx context.Context, cluster string, hg proxysql.Hostgroups, hard bool) error
 	// AllowSessionMoves lets sessions that have inserted rows change servers during a switchover. It
 	// returns false if they cannot.
-	AllowSessionMoves(ctx context.Context, cluster string, on bool) (eased bool, err error)
-	// AttachedSessions lists the sessions that have a connection to the writer only for a time.
+	AllowSessionMoves(ctx context.Context, cluster string, on bool) (areReleased bool, err error)
+	// EndTemporaryChanges ends what a sidecar has changed for a switchover. Call it until isDone.
+	EndTemporaryChanges(ctx context.Context) (isDone bool, err error)
+	// AttachedSessions lists the sessions that have a connection to the writer.
 	AttachedSessions(ctx context.Context, hg proxysql.Hostgroups) ([]proxysql.AttachedSession, error)
 	// AdvisoryLocks tells sessions with a long advisory lock from those with a short one.
 	AdvisoryLocks(ctx context.Context) (proxysql.Locks, error)

@@ -40,9 +40,9 @@ type Preparations struct {
 
 // preparedSessions is what the last preparation has found.
 type preparedSessions struct {
-	areEased bool // sessions return their connections after inserts
-	locks    proxysql.Locks
-	// hasTransactions is true if clients use them, also if none was open at that moment.
+	areInsertsReleased bool // sessions return their connections after inserts
+	locks              proxysql.Locks
+	// hasTransactions is true if clients may use them, also if none was open at that moment.
 	hasTransactions bool
 }
 
@@ -86,30 +86,33 @@ func (p *Preparations) IsPreparing(cluster string) bool {
 	return time.Now().Before(p.until[cluster])
 }
 
-// Prepare lets the sessions of ProxySQL change servers during a switchover that is about to start.
-// It returns when they can, or when more waiting does not help. Writes continue meanwhile. If no
-// switchover starts, the reconciler reverts the preparation after PreparationTimeout.
-func (p *Local) Prepare(ctx context.Context, cluster string) error {
-	p.Preparing.extend(cluster, PreparationTimeout)
-	eased, err := p.Admin.AllowSessionMoves(ctx, cluster, true)
-	easedAt, hg, seen := time.Now(), p.Specs().Clusters[cluster].Hostgroups, preparedSessions{areEased: eased}
+// Prepare reads the sessions of ProxySQL for a switchover that is about to start. Unless
+// keepsInserts is set, it lets those of stateless users change servers, and returns when they can,
+// or when more waiting does not help. Writes continue meanwhile. If no switchover starts, the
+// reconciler reverts the preparation after PreparationTimeout.
+func (p *Local) Prepare(ctx context.Context, cluster string, keepsInserts bool) (err error) {
+	var seen preparedSessions
 	defer func() { p.Preparing.setSessions(cluster, seen) }()
-	if err != nil {
-		return err
+	if !keepsInserts {
+		p.Preparing.extend(cluster, PreparationTimeout)
+		if seen.areInsertsReleased, err = p.Admin.AllowSessionMoves(ctx, cluster, true); err != nil {
+			return err
+		}
 	}
-	seen.hasTransactions, _ = p.Admin.HasSeenTransactions(ctx) // without it, the open sessions decide
+	relreleasedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
+	hasTransactions, err := p.Admin.HasSeenTransactions(ctx)
+	seen.hasTransactions = hasTransactions || err != nil
 	list, err := p.Admin.AttachedSessions(ctx, hg)
-	hasLock := func(s proxysql.AttachedSession) bool { return s.HasLock }
-	if slices.ContainsFunc(list, hasLock) {
+	if slices.ContainsFunc(list, func(s proxysql.AttachedSession) bool { return s.HasLock }) {
 		seen.locks, err = p.Admin.AdvisoryLocks(ctx)
 	}
-	if !eased {
+	if !seen.areInsertsReleased {
 		return err
 	}
-	list = slices.DeleteFunc(list, hasLock)
+	list = slices.DeleteFunc(list, func(s proxysql.AttachedSession) bool { return s.IsKept || s.HasLock || s.IsHidden })
 	awaited := xslices.Map(list, func(s proxysql.AttachedSession) keptSession { return keptSession{last: s} })
-	for err == nil && len(awaited) > 0 && time.Since(easedAt) <= MaxSessionWait {
-		if !async.Sleep(ctx, min(firstSessionsPoll+time.Since(easedAt)/10, PinnedSessionsInterval)) {
+	for err == nil && len(awaited) > 0 && time.Since(releasedAt) <= MaxSessionWait {
+		if !async.Sleep(ctx, min(firstSessionsPoll+time.Since(releasedAt)/10, PinnedSessionsInterval)) {
 			return nil // ProxySQL is prepared; only the wait has ended early
 		}
 		list, err = p.Admin.AttachedSessions(ctx, hg)

@@ -62,6 +62,7 @@ type Watchdog struct {
 	hasActed  bool // since the last renewal
 	// failedFences counts the attempts in a row in which a running ProxySQL could not be fenced.
 	failedFences int
+	cleanup      cleanup
 }
 
 // Store is what a sidecar has stored in its data_dir, by cluster.
@@ -92,6 +93,7 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	due, err := w.due()
 	if len(due) == 0 {
 		w.connectEarly(ctx)
+		w.endTemporaryChanges(ctx)
 		return false, err
 	}
 	store, storeErr := w.ReadStore()
@@ -102,7 +104,10 @@ func (w *Watchdog) Check(ctx context.Context) (isPending bool, err error) {
 	err = w.fenceAll(ctx, overdue)
 	w.confirm(ctx, due, store, storeErr)
 	err = errors.Join(err, w.fenceAll(ctx, xslices.Filter(due, w.isOverdue)))
-	return slices.ContainsFunc(due, func(g *guarded) bool { return g.failure != nil }), err
+	if isPending = slices.ContainsFunc(due, func(g *guarded) bool { return g.failure != nil }); !isPending && err == nil {
+		w.endTemporaryChanges(ctx)
+	}
+	return isPending, err
 }
 
 // connectEarly logs in to the servers as soon as the sidecar is silent.
@@ -361,7 +366,7 @@ func (w *Watchdog) verify(ctx context.Context, g *guarded, route topology.Route,
 		return fmt.Errorf("the proxy sends writes to %s instead of %s", p.Writer, route.Writer)
 	}
 	g.verified = route.Epoch
-	if p.Mode != topology.Open && mayOpen {
+	if mayOpen && (p.Mode != topology.Open || p.IsUnconfirmed) {
 		return w.open(ctx, g, route, hg)
 	}
 	return nil

@@ -117,7 +117,7 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 	listed := topology.Proxy{
 		Epoch: p.Epoch, LastReadEpoch: p.LastReadEpoch, LedgerEpoch: p.LedgerEpoch, NewestEpoch: p.NewestEpoch,
 		Writer: p.Writer, Mode: p.Mode, Readers: p.Readers, Unused: p.Unused, IsEmpty: p.IsEmpty,
-		IsWriterIdle: p.IsWriterIdle, Attached: slices.Clone(p.Attached[:min(len(p.Attached), maxAgentAttached)]),
+		IsWriterIdle: p.IsWriterIdle, Attached: topology.LimitConnections(p.Attached, maxAgentAttached),
 		ProcessEnded: p.ProcessEnded, Hung: p.Hung, NeverReached: p.NeverReached, LoginRefused: p.LoginRefused,
 		CutoffMethod: p.CutoffMethod, Error: p.Error, Conflict: p.Conflict, Drift: truncateMessages(p.Drift),
 		Failures: p.Failures, Users: truncateMessages(p.Users), Version: p.Version,

@@ -37,7 +37,7 @@ func (s *Handlers) PrepareProxy(ctx context.Context, r peer.PrepareRequest) erro
 	if r.Transactions > 0 {
 		return s.Local.AwaitTransactions(ctx, r.Cluster, r.Transactions.D())
 	}
-	return s.Local.Prepare(ctx, r.Cluster)
+	return s.Local.Prepare(ctx, r.Cluster, r.KeepsInserts)
 }
 
 // DrainProxy makes one attempt to pause writes in this node's proxy.

@@ -94,6 +94,9 @@ func (p *Proxy) Fence(_ context.Context, _ string, _ proxysql.Hostgroups, hard b
 
 func (p *Proxy) AllowSessionMoves(context.Context, string, bool) (bool, error) { return true, nil }
 
+// EndTemporaryChanges has nothing to end.
+func (p *Proxy) EndTemporaryChanges(context.Context) (bool, error) { return true, nil }
+
 func (p *Proxy) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
 	return nil, nil
 }

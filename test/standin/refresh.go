@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -233,9 +234,12 @@ func (a *admin) fillProcesses(ctx context.Context) error {
 	}
 	for _, s := range a.router.list() {
 		v := s.view()
+		if leadingNumber(a.router.settings.Load().raw["mysql-show_processlist_extended"]) == 0 {
+			v.extended = nil
+		}
 		if err := a.store.insert(ctx, "stats.stats_mysql_processlist", 0, v.id, v.user, v.schema, v.host, v.port, v.group,
 			v.localHost, v.localPort, v.serverHost, v.serverPort, v.command, v.elapsed.Milliseconds(), v.info,
-			v.flags, nil); err != nil {
+			v.flags, v.extended); err != nil {
 			return err
 		}
 	}
@@ -251,7 +255,7 @@ type view struct {
 	serverHost            any
 	serverPort            any
 	localHost, localPort  any
-	info, flags           any
+	info, flags, extended any
 	elapsed               time.Duration
 }
 
@@ -265,9 +269,10 @@ func (s *session) view() view {
 		elapsed: time.Since(s.since),
 	}
 	b := s.inflight
-	if b == nil && len(s.attached) > 0 {
-		b = s.attached[0]
+	if i := slices.IndexFunc(s.attached, func(b *backend) bool { return b.server.hostgroup == s.group }); b == nil && i >= 0 {
+		b = s.attached[i]
 	}
+	v.extended = s.extendedInfo()
 	if b != nil {
 		v.serverHost, v.serverPort, v.flags = b.server.host, b.server.port, b.flags.Load()
 		if local := b.local.Load(); local != nil {

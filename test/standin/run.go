@@ -145,6 +145,7 @@ func (s *session) settle(b *backend, keep bool, set *settings) {
 	b.prepared = false
 	b.token = max(0, b.token-1)
 	b.flags.Store(b.pinned.flags())
+	b.noteDetails()
 	if keep || b.token > 0 || !b.shareable() || !set.multiplexing {
 		s.keep(b, set)
 		return
@@ -237,6 +238,7 @@ func (s *session) dial(b *backend, set *settings) error {
 		return err
 	}
 	b.conn = conn
+	b.noteDetails()
 	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
 		b.local.Store(local)
 	}

@@ -99,6 +99,7 @@ type backend struct {
 	conn    *wire.Conn                  // nil until it is dialled
 	local   atomic.Pointer[net.TCPAddr] // of conn, for the process list
 	flags   atomic.Int64                // of pinned, for the process list
+	details atomic.Pointer[connDetails] // for the extended process list
 
 	schema     string
 	variables  string

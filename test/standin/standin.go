@@ -47,7 +47,7 @@ type Server struct {
 }
 
 // Version is the ProxySQL version that the stand-in imitates.
-const Version = "2.7.1"
+const Version = "3.0.14"
 
 // maintenance is how often ProxySQL's threads check their sessions.
 const maintenance = time.Second

@@ -430,6 +430,9 @@ func (a admin) Fence(ctx context.Context, _ string, _ proxysql.Hostgroups, hard 
 // AllowSessionMoves implements sidecar.Proxy. Sessions of the world keep no connection.
 func (a admin) AllowSessionMoves(context.Context, string, bool) (bool, error) { return false, nil }
 
+// EndTemporaryChanges implements sidecar.Proxy.
+func (admin) EndTemporaryChanges(context.Context) (bool, error) { return true, nil }
+
 // AttachedSessions implements sidecar.Proxy. With advisory locks, a request outlasts the holds of
 // two attempts, and has ended in the third.
 func (a admin) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {

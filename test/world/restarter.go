@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/hooks"
@@ -34,8 +35,8 @@ func (r restarter) Login(ctx context.Context, a topology.Addr, _ bool) model.Ser
 func (restarter) LongTransactions(context.Context, topology.Addr) ([]string, error) { return nil, nil }
 
 // OpenTransactions implements leader.Tester.
-func (restarter) OpenTransactions(context.Context, topology.Addr) (open, idle int, err error) {
-	return 0, 0, nil
+func (restarter) OpenTransactions(context.Context, topology.Addr) (open []uint64, idle int, err error) {
+	return nil, 0, nil
 }
 
 // SessionUsers implements leader.Tester.
@@ -44,5 +45,7 @@ func (restarter) SessionUsers(context.Context, topology.Addr) ([]string, error) 
 // AwaitShortTransactions implements leader.Tester.
 func (restarter) AwaitShortTransactions(context.Context, topology.Addr) error { return nil }
 
-// RemembersInsertIDs implements leader.Tester.
-func (restarter) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) { return false, nil }
+// StoredPrograms implements leader.Tester.
+func (restarter) StoredPrograms(context.Context, topology.Addr) (diagnostics.StoredPrograms, error) {
+	return diagnostics.StoredPrograms{WereRead: true}, nil
+}

@@ -161,6 +161,8 @@ type Proxy struct {
 	// Attached are the connections to the writer that sessions still had at that time, at most
 	// MaxAttached. Such a session is in a transaction, or has a state that ProxySQL cannot move.
 	Attached []Connection `json:"attached,omitempty"`
+	// IsUnconfirmed is true if Remora's last change of the proxy was interrupted.
+	IsUnconfirmed bool `json:"-"`
 	// LedgerEpoch is the newest epoch that the sidecar knows. The sidecar never opens the proxy for
 	// writes with an older one.
 	LedgerEpoch uint64 `json:"ledger_epoch,omitempty"`
@@ -371,28 +373,6 @@ func (s *Snapshot) State(a Addr) *State {
 
 // Fresh reports whether the server is up, so that its State is recent.
 func (s *Server) Fresh() bool { return s != nil && s.Reach == Up && s.State != nil }
-
-// MaxAttached limits the connections that a paused proxy reports. Its other sessions end when it
-// opens the new writer.
-const MaxAttached = 500
-
-// Connection identifies a connection of a proxy in the process list of a server.
-type Connection struct {
-	// User is the account of the connection.
-	User string `json:"user"`
-	// Host is the IP address on the side of the proxy.
-	Host string `json:"host"`
-	// Port is the TCP port on the side of the proxy.
-	Port int `json:"port"`
-}
-
-// Is compares a connection with the columns User and Host of a process list, such as "app" and
-// "10.0.0.7:40312". If the server shows a name instead of the address, the host is not compared.
-func (c Connection) Is(user, from string) bool {
-	host, hasPort := strings.CutSuffix(from, ":"+strconv.Itoa(c.Port))
-	isAddress := strings.Contains(host, ":") || strings.Trim(host, "0123456789.") == ""
-	return user == c.User && hasPort && (host == c.Host || !isAddress)
-}
 
 // Period is a time between two moments, by the clock of a sidecar.
 type Period struct {

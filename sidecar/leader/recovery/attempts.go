@@ -99,8 +99,8 @@ func (p *Preparer) WatchClients(ctx context.Context, primary topology.Addr) (wai
 	return asking.Wait
 }
 
-// needsAttempts asks the proxies and the primary. Without an answer, the switchover pauses at once.
-// It needs two readings, because a single statement can look like a transaction at its end.
+// needsAttempts asks the proxies and the primary. It needs two readings, because a single statement
+// can look like a transaction at its end.
 func (p *Preparer) needsAttempts(ctx context.Context, primary topology.Addr) bool {
 	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
@@ -110,18 +110,22 @@ func (p *Preparer) needsAttempts(ctx context.Context, primary topology.Addr) boo
 	return p.seesIdleWork(ctx, primary)
 }
 
-// seesIdleWork reports whether a session is idle in a transaction, or has a short advisory lock.
+// seesIdleWork reports whether a session may be idle in a transaction, or have a short advisory lock.
 func (p *Preparer) seesIdleWork(ctx context.Context, primary topology.Addr) bool {
 	var idle int
+	var err error
 	var asking sync.WaitGroup
-	asking.Go(func() { _, idle = p.openTransactions(ctx, primary) })
-	replies := p.askToDrain(ctx, peer.DrainRequest{})
+	asking.Go(func() { _, idle, err = p.openTransactions(ctx, primary) })
+	replies, unread := p.askToDrain(ctx, peer.DrainRequest{})
 	asking.Wait()
+	if err != nil || len(unread) > 0 {
+		return true
+	}
 	return idle > 0 || slices.ContainsFunc(replies, func(r peer.DrainReply) bool { return r.NeedsAttempts })
 }
 
 // awaitChance waits while a long transaction would fail any attempt, at most for the grace period.
-// It returns false if the time for attempts is over, or the primary does not answer.
+// It returns false if the time for attempts is over, or the primary is down.
 func (p *Preparer) awaitChance(ctx context.Context, primary topology.Addr) bool {
 	a, grace := &p.attempts, p.Raft.State().Spec(p.Cluster).Policy.Switchover.GracePeriod.D()
 	ctx, cancel := context.WithDeadline(ctx, a.until)
@@ -130,8 +134,11 @@ func (p *Preparer) awaitChance(ctx context.Context, primary topology.Addr) bool 
 		if p.Tester == nil {
 			return true
 		}
-		if long, err := p.Tester.LongTransactions(ctx, primary); err != nil || len(long) == 0 {
-			return err == nil
+		switch long, err := p.Tester.LongTransactions(ctx, primary); {
+		case err != nil: // the attempt reads them again
+			return ctx.Err() == nil && p.snapshot().Server(primary).Fresh()
+		case len(long) == 0:
+			return true
 		}
 	}
 	return false
@@ -147,47 +154,69 @@ func (p *Preparer) drain(ctx context.Context, primary topology.Addr, length time
 	p.Background.Go(func() { p.HoldAgents(ctx, p.Cluster, ofAgents) })
 	bounded, cancel := context.WithTimeout(ctx, length+model.PauseHandover/4)
 	defer cancel()
+	replies, unread := p.askToDrain(bounded, peer.DrainRequest{Hold: hold})
 	unfinished := 0
-	for _, r := range p.askToDrain(bounded, peer.DrainRequest{Hold: hold}) {
+	for _, r := range replies {
 		if r.WasSkipped {
 			return "a proxy could not hold writes"
 		}
 		unfinished += r.Unfinished
 	}
-	// Only the primary shows the transactions that come through agents.
-	for unfinished == 0 {
-		open, _ := p.openTransactions(bounded, primary)
-		if open == 0 {
-			return ""
-		}
-		if !time.Now().Before(until) || !async.Sleep(bounded, transactionsPoll) {
-			unfinished = open
+	if len(unread) > 0 {
+		return "Remora could not read the sessions of the proxy on " + phrase.List(unread)
+	}
+	if unfinished == 0 { // only the primary shows the transactions that come through agents
+		var err error
+		if unfinished, err = p.awaitTransactions(bounded, primary, until); err != nil {
+			p.Log.Warn("open transactions not read", "server", primary, "error", err)
+			return fmt.Sprintf("Remora could not read the transactions of %s", primary)
 		}
 	}
-	return phrase.Plural(unfinished, "session was", "sessions were") + " still in a transaction or had an advisory lock"
+	return phrase.When(unfinished > 0, "%s still in a transaction or had an advisory lock",
+		phrase.Plural(unfinished, "session was", "sessions were"))
 }
 
-// openTransactions returns none if the primary does not answer. The plan deals with that.
-func (p *Preparer) openTransactions(ctx context.Context, primary topology.Addr) (open, idle int) {
-	if p.Tester != nil {
-		open, idle, _ = p.Tester.OpenTransactions(ctx, primary)
+// awaitTransactions waits at most until a time, and returns how many sessions had a transaction at
+// each reading. A session that keeps its connection can begin new ones while writes wait.
+func (p *Preparer) awaitTransactions(ctx context.Context, primary topology.Addr, until time.Time) (int, error) {
+	awaited, _, err := p.openTransactions(ctx, primary)
+	for err == nil && len(awaited) > 0 && time.Now().Before(until) && async.Sleep(ctx, transactionsPoll) {
+		var open []uint64
+		open, _, err = p.openTransactions(ctx, primary)
+		awaited = slices.DeleteFunc(awaited, func(id uint64) bool { return !slices.Contains(open, id) })
 	}
-	return open, idle
+	return len(awaited), err
 }
 
-// askToDrain returns the answers of the voters that have a proxy. One without an answer delays
-// nothing here, because the stored pause waits for it.
-func (p *Preparer) askToDrain(ctx context.Context, r peer.DrainRequest) []peer.DrainReply {
+func (p *Preparer) openTransactions(ctx context.Context, primary topology.Addr) (open []uint64, idle int, err error) {
+	if p.Tester == nil {
+		return nil, 0, nil
+	}
+	return p.Tester.OpenTransactions(ctx, primary)
+}
+
+// askToDrain returns the answers of the voters that have a proxy, and the nodes without an answer.
+// It omits those that are known to be down, because the stored pause deals with them.
+func (p *Preparer) askToDrain(ctx context.Context, r peer.DrainRequest) (replies []peer.DrainReply, unread []string) {
 	r.Cluster = p.Cluster
 	nodes := p.nodesWithProxy()
-	replies := make([]peer.DrainReply, len(nodes))
+	replies, errs := make([]peer.DrainReply, len(nodes)), make([]error, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() { replies[i], _ = p.NodeClient(n.Name).DrainProxy(ctx, r) })
+		asking.Go(func() { replies[i], errs[i] = p.NodeClient(n.Name).DrainProxy(ctx, r) })
 	}
 	asking.Wait()
-	return replies
+	for i, n := range nodes {
+		isDown := func(x topology.Proxy) bool { return x.Node == n.Name && (x.Silent || x.RoutesNothing()) }
+		if errs[i] != nil && !slices.ContainsFunc(p.snapshot().Proxies, isDown) {
+			p.Log.Warn("proxy sessions not read", "node", n.Name, "error", errs[i])
+			unread = append(unread, n.Name)
+		}
+	}
+	return replies, unread
 }
+
+func (p *Preparer) snapshot() *topology.Snapshot { return new(p.Refresher.InputOf(nil).Snapshot) }
 
 func (p *Preparer) nodesWithProxy() []ledger.Node {
 	state := p.Raft.State()

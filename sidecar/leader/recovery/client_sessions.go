@@ -15,12 +15,20 @@ import (
 // AskClients limits the time for questions about client sessions.
 const AskClients = 3 * time.Second
 
-// ClientsOf returns the sessions that a switchover would affect: idle sessions that a proxy would
-// disconnect, and sessions with a long transaction or advisory lock. A server or proxy that
-// does not answer in time counts as such a session, so that one slow answer does not end a wait.
-// Silent proxies and those of agents are not asked.
-func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) (disconnects []diagnostics.PinnedSessions,
-	transactions []string) {
+// Clients are the sessions that a switchover would affect.
+type Clients struct {
+	// Disconnects are those that a proxy cannot move, and Transactions those with a long transaction
+	// or advisory lock.
+	Disconnects  []diagnostics.PinnedSessions
+	Transactions []string
+	// Stateless says which users could pass without a disconnect.
+	Stateless []string
+}
+
+// ClientsOf reads them. A server or proxy that does not answer in time counts as a transaction, so
+// that one slow answer does not end a wait. Silent proxies and those of agents are not asked.
+func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients {
+	var transactions []string
 	ctx, cancel := context.WithTimeout(ctx, AskClients)
 	defer cancel()
 	primary := s.Route.Writer
@@ -49,16 +57,24 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) (disconn
 				fmt.Sprintf("a possible advisory lock held through ProxySQL on %s (Remora could not check)", x.Node))
 		}
 	}
-	writers := p.Raft.State().Spec(p.Cluster).Hostgroups.Writer
-	disconnects = slices.DeleteFunc(slices.Concat(lists...),
-		func(s diagnostics.PinnedSessions) bool { return s.Hostgroup != writers || s.Reason == "" })
-	disconnects = diagnostics.MergeSessions(disconnects)
-	for _, s := range disconnects {
-		if s.HasLock { // the work under the lock would continue on another connection without it
-			transactions = append(transactions, "the advisory lock of "+s.String())
+	groups := p.Raft.State().Spec(p.Cluster).Hostgroups
+	pinned := xslices.Filter(slices.Concat(lists...), func(s diagnostics.PinnedSessions) bool {
+		return s.Reason != "" && (s.Hostgroup == groups.Writer || (s.Hostgroup == groups.Reader && s.Server == primary))
+	})
+	c := Clients{Disconnects: diagnostics.MergeSessions(pinned), Transactions: transactions}
+	for _, s := range c.Disconnects {
+		switch { // the work under a lock would continue on another connection without it
+		case s.HasLock:
+			c.Transactions = append(c.Transactions, "the advisory lock of "+s.String())
+		case s.IsHidden:
+			c.Transactions = append(c.Transactions, "a possible advisory lock of "+s.String())
 		}
 	}
-	return disconnects, transactions
+	if slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain }) {
+		pinned = append(pinned, xslices.Filter(slices.Concat(lists...), diagnostics.PinnedSessions.IsEvidence)...)
+		c.Stateless = diagnostics.StatelessAdvice(pinned, p.storedPrograms(ctx, primary), time.Now())
+	}
+	return c
 }
 
 // DirectUsers returns the users that have sessions on the primary, and that no proxy has for this

@@ -46,11 +46,10 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// OpenTransactions counts the sessions with a transaction, and those of them that are idle.
-	OpenTransactions(ctx context.Context, addr topology.Addr) (open, idle int, err error)
-	// RemembersInsertIDs reports whether triggers or routines use the ID that an earlier statement of
-	// the session created.
-	RemembersInsertIDs(ctx context.Context, addr topology.Addr) (bool, error)
+	// OpenTransactions returns the sessions with a transaction, and counts those of them that are idle.
+	OpenTransactions(ctx context.Context, addr topology.Addr) (open []uint64, idle int, err error)
+	// StoredPrograms looks for triggers, routines and views that are not stateless.
+	StoredPrograms(ctx context.Context, addr topology.Addr) (diagnostics.StoredPrograms, error)
 }
 
 // NodeClient is a sidecar with a proxy.
@@ -85,10 +84,8 @@ type Preparer struct {
 	hasSeenIdleWork atomic.Bool // before the last switchover; see [Preparer.WatchClients]
 }
 
-// Prepare tells all proxies to let sessions change servers, unless applications may depend on
-// LAST_INSERT_ID(). If the switchover is not possible, it
-// returns false without doing that. It does not take the cluster's lock (turn), so a failover can
-// start meanwhile.
+// Prepare prepares all proxies. If the switchover is not possible, it returns false without doing
+// that. It does not take the cluster's lock (turn), so a failover can start meanwhile.
 func (p *Preparer) Prepare(ctx context.Context, r *model.Request) bool {
 	c := p.AwaitReady(ctx, r)
 	cl := p.Raft.State().Clusters[p.Cluster]
@@ -106,18 +103,22 @@ func (p *Preparer) Prepare(ctx context.Context, r *model.Request) bool {
 func (p *Preparer) PrepareProxies(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	if p.Tester != nil {
-		bounded, cancel := context.WithTimeout(ctx, AskClients)
-		defer cancel()
-		primary := p.Raft.State().Clusters[p.Cluster].Route.Writer
-		if uses, err := p.Tester.RemembersInsertIDs(bounded, primary); uses || err != nil {
-			p.Log.Info("keeping sessions pinned after INSERT", "reason", "applications may rely on LAST_INSERT_ID()",
-				"uses_last_insert_id", uses, "error", err)
-			p.PrepareAgents(ctx, p.Cluster, false)
-			return
-		}
+	programs := p.storedPrograms(ctx, p.Raft.State().Clusters[p.Cluster].Route.Writer)
+	// No query rule sees what a stored program reads, so none could guard against a wrong declaration.
+	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.Cluster, KeepsInserts: !programs.WereRead || programs.Stateful > 0})
+}
+
+func (p *Preparer) storedPrograms(ctx context.Context, primary topology.Addr) diagnostics.StoredPrograms {
+	if p.Tester == nil {
+		return diagnostics.StoredPrograms{WereRead: true}
 	}
-	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.Cluster})
+	ctx, cancel := context.WithTimeout(ctx, AskClients)
+	defer cancel()
+	programs, err := p.Tester.StoredPrograms(ctx, primary)
+	if err != nil {
+		p.Log.Warn("stored programs not read", "server", primary, "error", err)
+	}
+	return programs
 }
 
 // HoldWrites lets all proxies hold new writes, and returns when they have opened again. It does not
@@ -154,7 +155,7 @@ func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	if r.Hold.For > 0 {
 		asking.Go(func() { p.HoldAgents(ctx, p.Cluster, r.Hold) })
 	} else if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
-		asking.Go(func() { p.PrepareAgents(ctx, p.Cluster, true) })
+		asking.Go(func() { p.PrepareAgents(ctx, p.Cluster, !r.KeepsInserts) })
 	}
 	for _, n := range p.nodesWithProxy() {
 		asking.Go(func() {

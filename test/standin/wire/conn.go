@@ -30,6 +30,8 @@ type Conn struct {
 	net.Conn
 	// Seq is the number of the next frame to be written.
 	Seq byte
+	// ThreadID is the ID that the server has given a connection of Dial.
+	ThreadID uint32
 
 	r *bufio.Reader
 	w *bufio.Writer

@@ -57,6 +57,8 @@ func (c *Conn) login(t Target) error {
 	if err != nil {
 		return err
 	}
+	_, afterVersion, _ := cutString(p[1:]) // parseGreeting has checked its length
+	c.ThreadID = binary.LittleEndian.Uint32(afterVersion)
 	caps := (t.Capabilities&relayed | longPassword | protocol41 | transactions | secure | pluginAuth) & server
 	p = binary.LittleEndian.AppendUint32(nil, uint32(caps))
 	p = binary.LittleEndian.AppendUint32(p, maxPacket)

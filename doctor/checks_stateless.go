@@ -1,0 +1,60 @@
+package doctor
+
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+// statelessChecks are the checks of the key proxysql.stateless_users.
+var statelessChecks = []Check{
+	{Name: "proxy_pinned_sessions", look: adviseStateless},
+	{Name: "proxy_stateless_users", look: proxies(checkDeclaration)},
+}
+
+// adviseStateless judges a user by what all proxies have seen.
+func adviseStateless(f *Facts, found *hits) {
+	for _, c := range f.Clusters {
+		var pinned []diagnostics.PinnedSessions
+		var nodes []string
+		for _, n := range xslices.Filter(f.Nodes, func(n Node) bool { return n.hasProxy() }) {
+			list := xslices.Filter(n.Proxy.Pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain && c.owns(s.Hostgroup) })
+			if len(list) > 0 {
+				pinned, nodes = append(pinned, list...), append(nodes, n.Name)
+			}
+			pinned = append(pinned, xslices.Filter(n.Proxy.Pinned, diagnostics.PinnedSessions.IsEvidence)...)
+		}
+		var programs diagnostics.StoredPrograms
+		if w := c.writer(); w != nil {
+			programs = w.Programs
+		}
+		for _, sentence := range diagnostics.StatelessAdvice(pinned, programs, f.TakenAt) {
+			found.at(c.Name, proxiesOf(nodes))(diagnostics.Hint, "", "%s", sentence)
+		}
+	}
+}
+
+func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
+	for _, name := range p.StatelessUsers {
+		if !slices.ContainsFunc(p.Users, func(u User) bool { return u.Name == name }) {
+			add(diagnostics.Warning, "", "Correct the name, or remove it.",
+				"proxysql.stateless_users names %s, which is not an active user of this proxy", name)
+		}
+		if slices.ContainsFunc(p.Pinned, func(s diagnostics.PinnedSessions) bool { return s.User == name && s.State.IsSeen }) {
+			add(diagnostics.Warning, "", "Remove the user from the key, unless it does that only within a transaction, or "+
+				"within the statement that sets the value.", "user %s is declared stateless, but has used LAST_INSERT_ID(), "+
+				"ROW_COUNT() or a similar word", name)
+		}
+	}
+	const stays = "a switchover disconnects the sessions of stateless users that insert rows, because "
+	if p.WhyInsertsStay != "" {
+		add(diagnostics.Hint, "", "", stays+"%s", p.WhyInsertsStay)
+	}
+	for _, c := range f.Clusters {
+		if w := c.writer(); w != nil && w.Programs.Stateful > 0 && len(p.StatelessUsers) > 0 {
+			add(diagnostics.Hint, c.Name, "", stays+"a stored program or view on %s contains LAST_INSERT_ID(), ROW_COUNT() "+
+				"or a similar word", w.Addr)
+		}
+	}
+}
