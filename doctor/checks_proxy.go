@@ -226,13 +226,13 @@ var proxyChecks = []Check{
 					continue
 				}
 				switch {
-				case !diagnostics.MeansProxyValue(name, p.Memory[name], have):
+				case !diagnostics.MeansProxyValue(p.Memory[name], have):
 					add(diagnostics.Warning, "",
 						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+
 							class+" VARIABLES TO RUNTIME`.",
 						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
-				case p.Disk != nil && !diagnostics.MeansProxyValue(name, p.Disk[name], have):
+				case p.Disk != nil && !diagnostics.MeansProxyValue(p.Disk[name], have):
 					add(diagnostics.Warning, "", "", "%s is %s at runtime but %s on disk", name, have, orWord(p.Disk[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
 				}
@@ -325,7 +325,7 @@ func require(n *Node, cluster string, want model.Setting, add proxyAdder) {
 		words  string
 	}{{p.Runtime, ""}, {p.Memory, " in memory"}, {p.Disk, " on disk"}} {
 		have, isKnown := layer.values[want.Name]
-		if !isKnown || diagnostics.MeansProxyValue(want.Name, have, want.Value) {
+		if !isKnown || diagnostics.MeansProxyValue(have, want.Value) {
 			continue
 		}
 		h := add(diagnostics.Error, cluster, "This affects all hostgroups, and also reads.", "%s is %s%s", want.Name, have,

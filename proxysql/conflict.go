@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func isRuntime(table string) bool { return strings.HasPrefix(table, "runtime_") }
@@ -111,8 +113,7 @@ const (
 )
 
 // leaveCluster stops the synchronisation of servers. Other settings are still synchronised.
-var leaveCluster = []statement{
-	{"disable server synchronization", "UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit +
-		"'"},
-	{"load admin variables", "LOAD ADMIN VARIABLES TO RUNTIME"},
-}
+var leaveCluster = xslices.Map(
+	append([]string{"UPDATE global_variables SET variable_value = '0' WHERE variable_name = '" + syncLimit + "'"},
+		loadOnly("ADMIN", syncLimit)...),
+	func(text string) statement { return statement{"disable server synchronization", text} })

@@ -147,8 +147,8 @@ func (a *Admin) hostgroups(ctx context.Context, from string) ([]int, error) {
 }
 
 // ApplyFix sets variables for a fix of the doctor in memory, runtime and on disk, and verifies
-// them. It changes nothing if a LOAD would also activate the changes of others, or if ProxySQL
-// Cluster would copy it.
+// them. It changes nothing while somebody else has an unsaved edit in memory, or if ProxySQL
+// Cluster would copy the change.
 func (a *Admin) ApplyFix(ctx context.Context, fix diagnostics.Fix) error {
 	if why := fix.Refused(); why != nil {
 		return fmt.Errorf("proxysql %s: nothing was changed: %s", a.cfg.Addr, why)
@@ -178,7 +178,11 @@ func (a *Admin) applyFix(ctx context.Context, fix diagnostics.Fix) error {
 	}
 	a.saveRequirementsUndo(ctx, names)
 	for _, text := range fix.Statements() {
-		if err := a.exec(ctx, statement{"set a variable", text}); err != nil {
+		statements := []string{text}
+		if text == loadAll(fix.Class()) {
+			statements = loadOnly(fix.Class(), names...)
+		}
+		if err := a.execAll(ctx, "set a variable", statements...); err != nil {
 			return err
 		}
 		a.log.Info("proxy variable changed", "statement", text)
