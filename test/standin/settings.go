@@ -74,6 +74,10 @@ func (s *settings) accept(prefix string, memory map[string]string, defaults map[
 		}
 		raw[name] = value
 	}
+	if raw["mysql-have_compress"] == "true" { // as in ProxySQL 3.0.14, memory does not get these bits
+		const name, zlib, zstd = "mysql-server_capabilities", 0x20, 0x4000000
+		raw[name] = strconv.Itoa(leadingNumber(raw[name]) | zlib | zstd)
+	}
 	return newSettings(raw), refused
 }
 
