@@ -178,6 +178,9 @@ func (a *Admin) readClustering(ctx context.Context) error {
 	if len(rows) == 1 {
 		a.cluster.peers, _ = strconv.Atoi(rows[0][0])
 	}
+	if a.cluster.isReadOnly, err = a.readReadOnly(ctx); err != nil {
+		return err
+	}
 	if rows, err = a.query(ctx, 2, statement{"read settings", readSettings}); err != nil {
 		return err
 	}
@@ -186,8 +189,6 @@ func (a *Admin) readClustering(ctx context.Context) error {
 		switch {
 		case r[0] == syncLimit:
 			a.cluster.diffs, _ = strconv.Atoi(r[1])
-		case r[0] == readOnly:
-			a.cluster.isReadOnly = r[1] == "true"
 		case r[0] == syncLimitOf(queryRules), r[0] == syncLimitOf(mysqlVariables), r[0] == syncLimitOf(adminVariables):
 			if a.cluster.peers > 0 && r[1] != "0" {
 				a.cluster.synced = append(a.cluster.synced, r[0])

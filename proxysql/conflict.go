@@ -1,6 +1,7 @@
 package proxysql
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,8 +40,12 @@ func conflict(claims []claim, hg Hostgroups, c clustering) string {
 		list = append(list, words)
 	}
 	if c.isReadOnly {
-		list = append(list, "ProxySQL's admin interface is read-only, so Remora would not be able to fence the "+
-			"primary; run `PROXYSQL READWRITE`")
+		words := "ProxySQL's admin interface is read-only, so Remora would not be able to fence the " +
+			"primary; run `PROXYSQL READWRITE`"
+		if c.peers > 0 {
+			words += ". If admin-cluster_leader_election is true, also set it to false and save it"
+		}
+		list = append(list, words)
 	}
 	return strings.Join(list, "; ")
 }
@@ -106,11 +111,17 @@ func (c clustering) syncs() bool { return c.peers > 0 && c.diffs > 0 }
 const (
 	readPeers    = "SELECT COUNT(*) FROM runtime_proxysql_servers"
 	syncLimit    = "admin-cluster_mysql_servers_diffs_before_sync"
-	readOnly     = "admin-read_only"
 	readSettings = "SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN ('" +
-		readOnly + "', '" + killOnDisconnect + "', '" + queryRetries + "', '" + maxClients + "') " +
+		killOnDisconnect + "', '" + queryRetries + "', '" + maxClients + "') " +
 		"OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
 )
+
+// readReadOnly asks whether the admin interface refuses changes. The variable admin-read_only does
+// not tell that: it stays false on a follower of ProxySQL Cluster.
+func (a *Admin) readReadOnly(ctx context.Context) (bool, error) {
+	rows, err := a.query(ctx, 1, statement{"read the mode of the admin interface", "SELECT @@global.read_only"})
+	return len(rows) == 1 && rows[0][0] == "1", err
+}
 
 // leaveCluster stops the synchronisation of servers. Other settings are still synchronised.
 var leaveCluster = xslices.Map(

@@ -17,6 +17,8 @@ var rewrites = []struct {
 	{fold(`^SELECT version\(\)`), "SELECT '{version}' AS 'version()'", false},
 	{fold(`^SELECT @@sql_mode`), `SELECT '' AS '@@sql_mode'`, false},
 	{fold(`^SELECT @@max_allowed_packet$`), "SELECT 67108864 AS '@@max_allowed_packet'", false},
+	{fold(`^SELECT @@global\.read_only`), "SELECT COUNT(*) AS '@@global.read_only' FROM running.global_variables " +
+		"WHERE variable_name='admin-read_only' AND variable_value IN ('true', '1')", false},
 	{fold(`^SELECT connection_id\(\)`), "SELECT 0 AS 'CONNECTION_ID()'", false},
 	{fold(`^SELECT ((?:current_)?user\(\))$`), "SELECT '{user}@{host}' AS '$1'", false},
 	{fold(`^SELECT DATABASE\(\), USER\(\) LIMIT 1$`), "SELECT 'admin' AS 'DATABASE()', '{user}' AS 'USER()'", false},
