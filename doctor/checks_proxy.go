@@ -411,7 +411,7 @@ func isLocalListener(address string) bool {
 // reportClaim reports a row that makes ProxySQL's monitor manage a hostgroup of a cluster.
 func reportClaim(claim HostgroupRule, cluster string, add proxyAdder) {
 	message := fmt.Sprintf("%s has a row for hostgroups %s, which conflicts with Remora's routing", claim.Table,
-		xslices.Join(claim.Groups, ", ", strconv.Itoa))
+		xslices.Join(slices.Compact(slices.Sorted(slices.Values(claim.Groups))), ", ", strconv.Itoa))
 	if topology.IsGroupTable(claim.Table) {
 		add(diagnostics.Error, cluster, "Give this cluster other hostgroups. Delete the row only if its group no longer exists.",
 			"%s", message)

@@ -47,7 +47,13 @@ var claimTables = []struct {
 	{"mysql_galera_hostgroups",
 		[]string{"writer_hostgroup", "backup_writer_hostgroup", "reader_hostgroup", "offline_hostgroup"}},
 	{"mysql_aws_aurora_hostgroups", []string{"writer_hostgroup", "reader_hostgroup"}},
-	{"mysql_aws_rds_bgd_hostgroups", []string{"writer_hostgroup", "reader_hostgroup"}},
+	{"mysql_aws_rds_bgd_hostgroups", []string{"writer_hostgroup", "reader_hostgroup", green("writer"), green("reader")}},
+}
+
+// green selects a green hostgroup of a blue/green deployment. That is NULL in a row that ProxySQL
+// has discovered itself; the blue one then takes its place.
+func green(role string) string {
+	return fmt.Sprintf("CASE WHEN green_%s_hostgroup IS NULL THEN %[1]s_hostgroup ELSE green_%[1]s_hostgroup END", role)
 }
 
 // names returns the SQL condition for rows that name one of the hostgroups in the given columns.
