@@ -229,6 +229,7 @@ func (l *Lab) newProxy(ctx context.Context, opts ProxyOptions) (*Proxy, error) {
 }
 
 // config contains what ProxySQL reads only at its first start. The admin interface sets the rest.
+// Apart from addresses, sizes and the monitor, mysql_variables are those of ProxySQL's package.
 //
 // ProxySQL 3 would listen for PostgreSQL clients on all addresses, so these interfaces are sockets
 // in the proxy's folder. Older versions ignore them.
@@ -258,6 +259,23 @@ mysql_variables=
 	stacksize=1048576
 	interfaces="%s"
 	monitor_enabled=false
+	default_query_delay=0
+	default_query_timeout=36000000
+	have_compress=true
+	poll_timeout=2000
+	default_schema="information_schema"
+	server_version="5.5.30"
+	connect_timeout_server=3000
+	monitor_history=600000
+	monitor_connect_interval=60000
+	monitor_ping_interval=10000
+	monitor_read_only_interval=1500
+	monitor_read_only_timeout=500
+	ping_interval_server_msec=120000
+	ping_timeout_server=500
+	commands_stats=true
+	sessions_sort=true
+	connect_retries_on_failure=10
 }
 pgsql_variables=
 {
