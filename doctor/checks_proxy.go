@@ -189,7 +189,7 @@ var proxyChecks = []Check{
 				}
 				switch {
 				case p.Online == nil || older(p.Version, "2.6.3"):
-					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
+					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.14 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case !c.Observed && p.Online[c.WriterGroup] != 1:
 					add(diagnostics.Error, c.Name, "Remora will set the value to 1 when it "+
@@ -290,8 +290,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_vulnerable",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
-				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.12") { // proxy_one_writer reports older ones
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.14 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
 			}
 		}),
 	},

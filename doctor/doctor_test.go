@@ -249,7 +249,7 @@ var sicknesses = []sick{
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6032", "", proxy(0, varAdmin, "0.0.0.0:6032")},
 	{"proxy_admin", diagnostics.Warning, "n1's proxy", "listens on 0.0.0.0:6132", "", proxy(0, varAdminPgSQL, "0.0.0.0:6132")},
 	{"proxy_untested", diagnostics.Warning, "n1's proxy", "ProxySQL 3.1, but", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.1.2" }},
-	{"proxy_vulnerable", diagnostics.Hint, "n1's proxy", "3.0.8 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.8" }},
+	{"proxy_vulnerable", diagnostics.Hint, "n1's proxy", "3.0.11 has known vulnerabilities", "", func(f *Facts) { f.Nodes[0].Proxy.Version = "3.0.11" }},
 	{"proxy_other_hostgroup", diagnostics.Warning, "n1's proxy", "hostgroup 99 contains the primary a:3306", "", func(f *Facts) { f.Nodes[0].Proxy.Servers = map[topology.Addr][]int{"a:3306": {99}} }},
 
 	{"node_unreachable", diagnostics.Unknown, "n2", "no route", "", func(f *Facts) { f.Nodes[1] = Node{Name: "n2", Error: "no route"} }},

@@ -35,7 +35,7 @@ func well() *Facts {
 					varVersion: "5.5.5-10.11.19-MariaDB", varKills: "false", varSync: "3",
 					varMonitor: "true", varShunned: "10", varAdmin: "127.0.0.1:6032;/tmp/admin.sock"}
 			}
-			n.Proxy = &Proxy{Version: "3.0.11-16", Runtime: vars(), Memory: vars(), Disk: vars(),
+			n.Proxy = &Proxy{Version: "3.0.14-16", Runtime: vars(), Memory: vars(), Disk: vars(),
 				Groups: map[int]int{10: 3, 20: 3, 30: 2, 40: 2},
 				Online: map[int]int{10: 1, 30: 1}, Users: []User{{"app", 10, true}, {"shop", 30, true}}}
 		}

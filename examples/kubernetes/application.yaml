@@ -61,7 +61,7 @@ spec:
             - {name: remora-secrets, mountPath: /etc/remora-secrets, readOnly: true}
         - name: proxysql
           restartPolicy: Always # it starts before the application, and stops after it
-          image: proxysql/proxysql:3.0.11
+          image: proxysql/proxysql:3.0.14
           command: [/opt/remora/remora, proxy, supervise, --config, /etc/remora/sidecar.yaml, --]
           args: [proxysql, -f, --no-version-check, -c, /opt/remora/proxysql.cnf, -D, /var/lib/proxysql]
           env:

@@ -128,7 +128,7 @@ proxies:
 proxysql:
   image:
     repository: proxysql/proxysql
-    tag: 3.0.11
+    tag: 3.0.14
     pullPolicy: IfNotPresent
   metrics:
     # ProxySQL then serves /metrics on port 6070, without a login. serviceMonitor scrapes it.

@@ -21,7 +21,7 @@ import (
 // The examples name these images.
 const (
 	exampleRemora   = "ghcr.io/remora-ha/remora:1.0.0"
-	exampleProxySQL = "proxysql/proxysql:3.0.11"
+	exampleProxySQL = "proxysql/proxysql:3.0.14"
 	exampleMariaDB  = "mariadb:10.11"
 )
 

@@ -223,7 +223,7 @@ var checks = []model.Problem{
 			"the setting.",
 		Why: "`max_num_online_servers = 1` is a safeguard that stops ProxySQL from sending writes to two servers at " +
 			"once.",
-		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.11 or newer. Remora " +
+		Remedy: "If your ProxySQL version does not support the setting, install ProxySQL 3.0.14 or newer. Remora " +
 			"sets the value automatically when it next updates the hostgroups.",
 	},
 	{
@@ -277,8 +277,9 @@ var checks = []model.Problem{
 		Check:   "proxy_vulnerable",
 		Meaning: "This ProxySQL version has known vulnerabilities.",
 		Why: "In ProxySQL 3.0.8 and older, an unauthenticated client can corrupt ProxySQL's memory " +
-			"(CVE-2026-48773). Version 3.0.9 is affected by CVE-2026-102664.",
-		Remedy: "Install ProxySQL 3.0.11 or newer.",
+			"(CVE-2026-48773). Version 3.0.9 is affected by CVE-2026-102664. Up to 3.0.11, a prepared statement " +
+			"can make ProxySQL read beyond a packet (GHSA-p5xc-69qx-m4q5), or crash if a query rule rejects it.",
+		Remedy: "Install ProxySQL 3.0.14 or newer.",
 	},
 	{
 		Check:   "raft_members",
