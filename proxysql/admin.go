@@ -178,7 +178,8 @@ func (a *Admin) readClustering(ctx context.Context) error {
 	if len(rows) == 1 {
 		a.cluster.peers, _ = strconv.Atoi(rows[0][0])
 	}
-	if a.cluster.isReadOnly, err = a.readReadOnly(ctx); err != nil {
+	a.cluster.isReadOnly, err = a.readReadOnly(ctx)
+	if err != nil {
 		return err
 	}
 	if rows, err = a.query(ctx, 2, statement{"read settings", readSettings}); err != nil {

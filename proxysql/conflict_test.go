@@ -20,7 +20,7 @@ func TestRowInMemoryAndRuntimeIsOneConflict(t *testing.T) {
 	}
 }
 
-// On a follower of ProxySQL 4.0, admin-read_only is false. A relay gives the one answer that differs.
+// On a follower of ProxySQL 4.0, admin-read_only is false. A relay gives the answer that differs.
 func TestAFollowerOfProxySQLClusterIsAConflict(t *testing.T) {
 	t.Parallel()
 	const question, answer = "@@global.read_only", "1 AS is_a_follower" // of the same length
@@ -65,7 +65,8 @@ func TestABlueGreenDeploymentClaimsFourHostgroups(t *testing.T) {
 		if got := b.status(t, r).Conflict; !strings.Contains(got, blueGreen) {
 			t.Errorf("without green hostgroups: %q", got)
 		}
-		if found := ofProxy(b.examine(t), "proxy_conflict"); found == nil || !strings.Contains(found.Message, "hostgroups 10, 31, which") {
+		found := ofProxy(b.examine(t), "proxy_conflict")
+		if found == nil || !strings.Contains(found.Message, "hostgroups 10, 31, which") {
 			t.Errorf("%+v", found)
 		}
 	})

@@ -8,9 +8,9 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 )
 
-// Memory and runtime can differ without an edit, because ProxySQL computes some values at each LOAD.
-// If the disk has the value of the memory, nothing tells that from an edit which was saved but not
-// loaded. So whyNotLoad refuses only for an edit that is not saved, and loadOnly activates neither.
+// Memory and runtime can differ without an edit, because ProxySQL computes some values itself.
+// Such a difference looks exactly like an edit that was saved but not loaded. So whyNotLoad refuses
+// only for an edit that is not saved, and loadOnly keeps every other difference out of the LOAD.
 
 // asideTable has the values that loadOnly has taken out of memory.
 const asideTable = "remora_pending"
