@@ -189,7 +189,7 @@ var proxyChecks = []Check{
 				}
 				switch {
 				case p.Online == nil || older(p.Version, "2.6.3"):
-					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.11 or newer.",
+					add(diagnostics.Warning, c.Name, "Install ProxySQL 3.0.14 or newer.",
 						"ProxySQL %s ignores max_num_online_servers", p.Version)
 				case !c.Observed && p.Online[c.WriterGroup] != 1:
 					add(diagnostics.Error, c.Name, "Remora will set the value to 1 when it "+
@@ -226,13 +226,13 @@ var proxyChecks = []Check{
 					continue
 				}
 				switch {
-				case !diagnostics.MeansProxyValue(name, p.Memory[name], have):
+				case !diagnostics.MeansProxyValue(p.Memory[name], have):
 					add(diagnostics.Warning, "",
 						"This statement copies the runtime value to memory. To activate the memory value instead, run `LOAD "+
 							class+" VARIABLES TO RUNTIME`.",
 						"%s is %s at runtime but %s in memory", name, have, orWord(p.Memory[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES FROM RUNTIME")
-				case p.Disk != nil && !diagnostics.MeansProxyValue(name, p.Disk[name], have):
+				case p.Disk != nil && !diagnostics.MeansProxyValue(p.Disk[name], have):
 					add(diagnostics.Warning, "", "", "%s is %s at runtime but %s on disk", name, have, orWord(p.Disk[name])).
 						run(diagnostics.SaveVariables, diagnostics.OnProxy, "SAVE "+class+" VARIABLES TO DISK")
 				}
@@ -290,8 +290,8 @@ var proxyChecks = []Check{
 	{
 		Name: "proxy_vulnerable",
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
-			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.10") { // proxy_one_writer reports older ones
-				add(diagnostics.Hint, "", "Install ProxySQL 3.0.11 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
+			if !older(p.Version, "2.6.3") && older(p.Version, "3.0.12") { // proxy_one_writer reports older ones
+				add(diagnostics.Hint, "", "Install ProxySQL 3.0.14 or newer.", "ProxySQL %s has known vulnerabilities", p.Version)
 			}
 		}),
 	},
@@ -325,7 +325,7 @@ func require(n *Node, cluster string, want model.Setting, add proxyAdder) {
 		words  string
 	}{{p.Runtime, ""}, {p.Memory, " in memory"}, {p.Disk, " on disk"}} {
 		have, isKnown := layer.values[want.Name]
-		if !isKnown || diagnostics.MeansProxyValue(want.Name, have, want.Value) {
+		if !isKnown || diagnostics.MeansProxyValue(have, want.Value) {
 			continue
 		}
 		h := add(diagnostics.Error, cluster, "This affects all hostgroups, and also reads.", "%s is %s%s", want.Name, have,
@@ -411,7 +411,7 @@ func isLocalListener(address string) bool {
 // reportClaim reports a row that makes ProxySQL's monitor manage a hostgroup of a cluster.
 func reportClaim(claim HostgroupRule, cluster string, add proxyAdder) {
 	message := fmt.Sprintf("%s has a row for hostgroups %s, which conflicts with Remora's routing", claim.Table,
-		xslices.Join(claim.Groups, ", ", strconv.Itoa))
+		xslices.Join(slices.Compact(slices.Sorted(slices.Values(claim.Groups))), ", ", strconv.Itoa))
 	if topology.IsGroupTable(claim.Table) {
 		add(diagnostics.Error, cluster, "Give this cluster other hostgroups. Delete the row only if its group no longer exists.",
 			"%s", message)
