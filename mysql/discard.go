@@ -213,7 +213,7 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 	if added := now.State.Executed.Subtract(r.State.Executed); !added.Empty() {
 		return Discarded{}, a.failed("it has executed %s during the revert", added)
 	}
-	if err := a.do(ctx, a.session.Dialect.ResetBinlogs(p.done.From)); err != nil {
+	if err := a.do(ctx, a.session.Dialect.ResetBinlogs(now, p.done.From)); err != nil {
 		return p.done, err
 	}
 	if len(p.logState) > 0 {

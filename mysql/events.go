@@ -113,13 +113,11 @@ func (a *actor) alterEvents(ctx context.Context, events []session.ScheduledEvent
 	return refused
 }
 
-// allowEventChanges turns super_read_only off, which also applies to Remora. It uses the session of
-// the step, because this statement must not run late.
+// allowEventChanges lets Remora write on a read-only server. It uses the session of the step,
+// because this statement must not run late.
 func (a *actor) allowEventChanges(ctx context.Context, r *dialect.Reading) error {
-	if !r.State.SuperReadOnly {
-		return nil
-	}
-	return a.do(ctx, sqltext.Plain(dialect.SuperReadOnlyOff))
+	allow, _ := r.AdminWrites()
+	return a.do(ctx, allow)
 }
 
 // disableEvents disables events on a read-only server that was the primary, as a part of another
@@ -175,7 +173,7 @@ func (a *actor) endEvents(ctx context.Context, _ model.Step) error {
 	return a.disable(ctx, r, session.TimeLeft(ctx), eventsPart, all)
 }
 
-// disable disables the chosen events, and then restores super_read_only.
+// disable disables the chosen events, and then forbids the writes of administrators again.
 func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length time.Duration,
 	choose func(context.Context, *actor, []session.ScheduledEvent) []session.ScheduledEvent) error {
 	var chosen []session.ScheduledEvent
@@ -189,14 +187,15 @@ func (a *actor) disable(ctx context.Context, r *dialect.Reading, limit, length t
 		}
 		return side.alterEvents(bounded, chosen, a.session.Dialect.Texts().DisableEvent, length)
 	})
-	if len(chosen) == 0 || !r.State.SuperReadOnly {
+	if len(chosen) == 0 {
 		return err
 	}
 	if ctx.Err() != nil {
-		a.enableSuperReadOnly(ctx, r)
+		a.forbidAdminWrites(ctx, r)
 		return err
 	}
-	return errors.Join(err, a.do(ctx, a.session.Dialect.SetReadOnly(true)))
+	_, forbid := r.AdminWrites()
+	return errors.Join(err, a.do(ctx, forbid))
 }
 
 // noteClosed keeps the events for the promotion that follows. The probes learn them only later.
@@ -243,8 +242,8 @@ func (a *actor) dueEvents(all []session.ScheduledEvent, step model.Step) (due, u
 	return due, unknown
 }
 
-// startEvents enables events on a read-only server that becomes writable next. It leaves
-// super_read_only off.
+// startEvents enables events on a read-only server that becomes writable next. It leaves the
+// writes of administrators allowed.
 func (a *actor) startEvents(ctx context.Context, r *dialect.Reading, step model.Step) {
 	if !r.State.ReadOnly {
 		return

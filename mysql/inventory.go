@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/accounts"
 	"github.com/remora-ha/remora/mysql/client"
-	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -152,18 +151,16 @@ func (s *Servers) CreateAccount(ctx context.Context, addr topology.Addr, login L
 		var create sqltext.Builder
 		create.Add("CREATE USER %s", name)
 		create.Secret(" IDENTIFIED BY ", password)
-		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), sqltext.Plain("DROP USER IF EXISTS %s", name),
+		allow, forbid := r.AdminWrites()
+		list := []sqltext.Statement{sqltext.Plain("SET SESSION sql_log_bin=0"), allow, sqltext.Plain("DROP USER IF EXISTS %s", name),
 			create.Statement(), sqltext.Plain("GRANT %s ON *.* TO %s", strings.Join(accounts.CopyPrivileges(r), ", "), name)}
-		if r.State.SuperReadOnly {
-			list = slices.Insert(list, 1, sqltext.Plain(dialect.SuperReadOnlyOff))
-		}
 		for _, statement := range list {
 			if err = a.do(ctx, statement); err != nil {
 				break
 			}
 		}
-		if r.State.SuperReadOnly {
-			err = errors.Join(err, a.restoreSuperReadOnly(ctx))
+		if forbid.SQL != "" {
+			err = errors.Join(err, a.doSeparately(ctx, forbid))
 		}
 		return err
 	})

@@ -41,7 +41,7 @@ func (a *actor) promote(ctx context.Context, step model.Step) error {
 		err = a.continueNumbers(ctx, r)
 	}
 	if err != nil {
-		a.enableSuperReadOnly(ctx, r)
+		a.forbidAdminWrites(ctx, r)
 		return err
 	}
 	if err := a.restoreSettings(ctx, semiSync); err != nil {
@@ -157,7 +157,7 @@ func (a *actor) setWritable(ctx context.Context, step model.Step) error {
 	}
 	if step.TestsCommit {
 		if err := a.testCommit(ctx, r); err != nil {
-			a.enableSuperReadOnly(ctx, r)
+			a.forbidAdminWrites(ctx, r)
 			return err
 		}
 	}

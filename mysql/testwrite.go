@@ -57,7 +57,8 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	switch n := client.ErrorNumber(err); {
 	case hasCommitted && n != 0 && n != client.LockWaitTimeout: // a DELETE may also fail for other reasons
 		a.log.Warn("table locks not tested", "error", err)
-	case client.LacksPrivilege(err), n == client.ServerReadOnly: // read_only of MariaDB can apply to administrators
+	// MariaDB's NO_LOCK_NO_ADMIN stays, because a change of it could wait for the applier.
+	case client.LacksPrivilege(err), n == client.ServerReadOnly:
 		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` lists missing privileges")
 	default:
 		return err
@@ -66,18 +67,19 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	return nil
 }
 
-// enableSuperReadOnly enables super_read_only again on a server that did not become writable after
-// its test write. Doing that earlier would wait for a transaction of which the applier has only a
-// part.
-func (a *actor) enableSuperReadOnly(ctx context.Context, r *dialect.Reading) {
-	if !r.State.SuperReadOnly {
+// forbidAdminWrites restores what the reading shows, on a server that did not become writable.
+// Doing that right after the test write would wait for a transaction of which the applier has only
+// a part.
+func (a *actor) forbidAdminWrites(ctx context.Context, r *dialect.Reading) {
+	_, forbid := r.AdminWrites()
+	if forbid.SQL == "" {
 		return
 	}
 	err := a.withNewConnection(ctx, func(ctx context.Context, other *actor) error {
-		return other.do(ctx, other.session.Dialect.SetReadOnly(true))
+		return other.do(ctx, forbid)
 	})
 	if err != nil {
-		a.log.Warn("super_read_only not restored", "error", err)
+		a.log.Warn("read-only setting not restored", "statement", forbid.Redacted, "error", err)
 	}
 }
 

@@ -87,7 +87,7 @@ type Dialect interface {
 	ApplierSettings() string
 	// ResetBinlogs deletes the binary logs and sets the position without them. The server has no
 	// valid position in between, so this is one statement.
-	ResetBinlogs(position gtid.Set) sqltext.Statement
+	ResetBinlogs(r *Reading, position gtid.Set) sqltext.Statement
 }
 
 // Texts are the parts of a dialect that need no arguments.
@@ -176,7 +176,7 @@ func Of(version string) (Dialect, error) {
 	case !ok:
 		return nil, fmt.Errorf("%w: it reports version %q", sqltext.ErrMalformed, version)
 	case strings.Contains(version, "MariaDB"):
-		return mariadb{hasNewNames: n >= 110101}, nil
+		return mariadb{hasNewNames: n >= 110101, hasReadOnlyLevels: n >= 120000}, nil
 	case n < 80000:
 		return nil, fmt.Errorf("%w %s, but MySQL 8.0 is the oldest supported version", errTooOld, version)
 	case n >= 80200:

@@ -13,7 +13,7 @@ import (
 )
 
 var mariadbTexts = Texts{
-	ReadOnly:  "SELECT @@GLOBAL.read_only AS closed",
+	ReadOnly:  "SELECT NOT (" + WhileWritable + ") AS closed",
 	ServerID:  "SELECT @@GLOBAL.server_id AS id",
 	BinlogEnd: "SHOW MASTER STATUS",
 	Sessions: "SELECT ID AS Id, USER AS User, HOST AS Host, COMMAND AS Command, TIME AS Time, STATE AS State," +
@@ -62,7 +62,11 @@ func (mariadb) Limited(query string, limit time.Duration) string {
 
 func (mariadb) IsReadOnly(st *topology.State) bool { return st.ReadOnly }
 
-func (mariadb) SetReadOnly(on bool) sqltext.Statement {
+// SetReadOnly keeps a stricter level that a person has set.
+func (d mariadb) SetReadOnly(on bool) sqltext.Statement {
+	if on && d.hasReadOnlyLevels {
+		return sqltext.Plain("SET GLOBAL read_only=IF(%s, 'ON', @@GLOBAL.read_only)", WhileWritable)
+	}
 	return sqltext.Plain("SET GLOBAL read_only=%d", number(on))
 }
 
@@ -272,11 +276,27 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 				"valid GTID position", domain, strings.Join(entries, " and "))
 		}
 	}
-	return []sqltext.Statement{sqltext.Plain("SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))}, nil
+	return []sqltext.Statement{withAdminWrites(r, setPosition(position))}, nil
 }
 
-func (mariadb) ResetBinlogs(position gtid.Set) sqltext.Statement {
-	return sqltext.Plain("RESET MASTER; SET GLOBAL gtid_slave_pos=%s", sqltext.Quote(position.String()))
+func (mariadb) ResetBinlogs(r *Reading, position gtid.Set) sqltext.Statement {
+	return withAdminWrites(r, "RESET MASTER; "+setPosition(position))
+}
+
+// setPosition writes to the table mysql.gtid_slave_pos.
+func setPosition(position gtid.Set) string {
+	return "SET GLOBAL gtid_slave_pos=" + sqltext.Quote(position.String())
+}
+
+// withAdminWrites puts statements between those of [Reading.AdminWrites]. The server itself restores
+// read_only, also after an error.
+func withAdminWrites(r *Reading, text string) sqltext.Statement {
+	if !r.isNoAdmin {
+		return sqltext.Plain("%s", text)
+	}
+	allow, forbid := r.AdminWrites()
+	return sqltext.Plain("BEGIN NOT ATOMIC DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN %s; RESIGNAL; END; %s; %s; %s; END",
+		forbid.SQL, allow.SQL, text, forbid.SQL)
 }
 
 // SetBinlogState sets the GTIDs of MariaDB's empty binary log.

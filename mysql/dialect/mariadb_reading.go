@@ -14,6 +14,8 @@ import (
 type mariadb struct {
 	// hasNewNames is true from 11.1.1 on. The old names of the variables are deprecated there.
 	hasNewNames bool
+	// hasReadOnlyLevels is true from 12.0 on: read_only can also be NO_LOCK or NO_LOCK_NO_ADMIN.
+	hasReadOnlyLevels bool
 }
 
 func (d mariadb) Parts() []Part {
@@ -57,7 +59,6 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st := &topology.State{
 		Flavor: string(gtid.MariaDB), Version: vars["version"], ServerID: uint32(vars.Integer("server_id")),
 		ReportedAs: vars.Addr("report_host", "report_port"),
-		// Since 12.1 it has several values; only OFF allows writes.
 		ReadOnly: !isOff(vars["read_only"]), TxReadOnly: vars.On("transaction_read_only", "tx_read_only"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_slave_updates"), BinlogFormat: vars["binlog_format"],
 		GTIDMode: "ON", GTIDStrict: vars.On("gtid_strict_mode"),
@@ -89,7 +90,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st.Replicas = attached(results[partReplicas])
 	r := &Reading{
 		State: st, SlavePos: applied, binlogState: binlog, semiSync: semiSyncWords{"master", "slave"},
-		Workers: vars.Integer("slave_parallel_threads"),
+		Workers: vars.Integer("slave_parallel_threads"), isNoAdmin: vars["read_only"] == "NO_LOCK_NO_ADMIN",
 	}
 	for _, line := range results[partReplication] {
 		c, err := mariadbChannel(line)

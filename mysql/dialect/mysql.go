@@ -93,11 +93,13 @@ func (*mysql) IsReadOnly(st *topology.State) bool { return st.SuperReadOnly }
 // SuperReadOnlyOff is for servers whose state has SuperReadOnly: those are MySQL.
 const SuperReadOnlyOff = "SET GLOBAL super_read_only=0"
 
+const superReadOnlyOn = "SET GLOBAL super_read_only=1"
+
 // SetReadOnly: super_read_only=1 also sets read_only=1, and read_only=0 also sets
 // super_read_only=0.
 func (*mysql) SetReadOnly(on bool) sqltext.Statement {
 	if on {
-		return sqltext.Plain("SET GLOBAL super_read_only=1")
+		return sqltext.Plain(superReadOnlyOn)
 	}
 	return sqltext.Plain("SET GLOBAL read_only=0")
 }
@@ -296,7 +298,7 @@ func (*mysql) SwitchAckWait(r *Reading) (off, on sqltext.Statement, ok bool) {
 func (*mysql) ReplicateFromExecuted(*Reading) ([]sqltext.Statement, error) { return nil, nil }
 
 // ResetBinlogs: without binary logs the position is gtid_purged.
-func (m *mysql) ResetBinlogs(position gtid.Set) sqltext.Statement {
+func (m *mysql) ResetBinlogs(_ *Reading, position gtid.Set) sqltext.Statement {
 	return sqltext.Plain("%s; SET GLOBAL gtid_purged=%s", m.resetLogs, sqltext.Quote(position.String()))
 }
 

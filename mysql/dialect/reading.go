@@ -25,6 +25,20 @@ type Reading struct {
 	Workers     int      // parallel workers, 0 for none (MariaDB)
 	// logsOnlyRows is true if the server has no variable binlog_format (MySQL).
 	logsOnlyRows bool
+	// isNoAdmin is true if read_only is NO_LOCK_NO_ADMIN (MariaDB).
+	isNoAdmin bool
+}
+
+// AdminWrites returns the statements around a write of Remora on a read-only server. Both are empty
+// unless the server also refuses the writes of administrators. Applications can write after neither.
+func (r *Reading) AdminWrites() (allow, forbid sqltext.Statement) {
+	switch {
+	case r.State.SuperReadOnly:
+		return sqltext.Plain(SuperReadOnlyOff), sqltext.Plain(superReadOnlyOn)
+	case r.isNoAdmin:
+		return sqltext.Plain("SET GLOBAL read_only='NO_LOCK'"), sqltext.Plain("SET GLOBAL read_only='NO_LOCK_NO_ADMIN'")
+	}
+	return allow, forbid
 }
 
 // semiSyncWords are parts of the names of the semi-sync variables: "master" or "source", "slave" or

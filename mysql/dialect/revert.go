@@ -60,6 +60,10 @@ func newRevert(r *Reading) Revert {
 
 func (mariadb) RevertSession(r *Reading) Revert {
 	s := newRevert(r)
+	if r.isNoAdmin {
+		allow, forbid := r.AdminWrites()
+		s.Prepare, s.Restore = append(s.Prepare, allow), append(s.Restore, forbid)
+	}
 	s.Begin = []sqltext.Statement{
 		sqltext.Plain("SET SESSION gtid_domain_id=%d, server_id=%d, binlog_annotate_row_events=0", revertDomain, r.State.ServerID),
 		sqltext.Plain("START TRANSACTION READ WRITE"),
