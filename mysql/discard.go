@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/binlog"
+	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
@@ -203,18 +206,8 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 		return Discarded{}, a.failed("%w", &model.FinalError{Solution: cloneInstead,
 			Err: fmt.Errorf("%w: the server has not logged the revert", ErrUnproved)})
 	}
-	if err := a.endDumpThreads(ctx); err != nil {
+	if err := a.resetBinlogs(ctx, request, r.State.Executed, p.done.From); err != nil {
 		return Discarded{}, err
-	}
-	now, err := a.readForRevert(ctx, request)
-	if err != nil {
-		return Discarded{}, err
-	}
-	if added := now.State.Executed.Subtract(r.State.Executed); !added.Empty() {
-		return Discarded{}, a.failed("it has executed %s during the revert", added)
-	}
-	if err := a.do(ctx, a.session.Dialect.ResetBinlogs(now, p.done.From)); err != nil {
-		return p.done, err
 	}
 	if len(p.logState) > 0 {
 		if err := a.do(ctx, dialect.SetBinlogState(strings.Join(p.logState, ","))); err != nil {
@@ -222,6 +215,34 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 		}
 	}
 	return p.done, a.forgetReceived(ctx, r, request.Set)
+}
+
+// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB 12.3
+// refuses that while they have a reader, which may be ending, or may have connected again.
+func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, position gtid.Set) error {
+	const attempts, pause = 20, 25 * time.Millisecond
+	for range attempts {
+		if err := a.endDumpThreads(ctx); err != nil {
+			return err
+		}
+		now, err := a.readForRevert(ctx, request)
+		if err != nil {
+			return err
+		}
+		if added := now.State.Executed.Subtract(proved); !added.Empty() {
+			return a.failed("it has executed %s during the revert", added)
+		}
+		err = a.do(ctx, a.session.Dialect.ResetBinlogs(now, position))
+		if client.ErrorNumber(err) == client.LockWaitTimeout {
+			return fmt.Errorf("%w; if a backup is running, wait for its end, and repeat the command", err)
+		}
+		if client.ErrorNumber(err) != client.BinlogInUse {
+			return err
+		}
+		async.Sleep(ctx, pause) // the next statement notices the end of ctx
+	}
+	return a.failed("its binary logs cannot be deleted while a session reads them; look for `Binlog Dump` and " +
+		"`SHOW BINLOG EVENTS` in `SHOW PROCESSLIST`, stop that reader, and repeat the command")
 }
 
 // forgetReceived deletes a relay log of MySQL that would still report reverted transactions as

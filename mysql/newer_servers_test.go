@@ -8,7 +8,10 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+
+	gomysql "github.com/go-mysql-org/go-mysql/client"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -145,5 +148,61 @@ func TestAStricterLevelOfReadOnlyCountsAndStays(t *testing.T) {
 	must(t, server.Exec(ctx, d.SetReadOnly(true).SQL))
 	if look(t, server).Writable() {
 		t.Error("the server is writable")
+	}
+}
+
+// MariaDB 12.3 refuses RESET MASTER while somebody reads the binary log, and waits for a backup.
+func TestARevertResetsTheBinaryLogsInSpiteOfAReader(t *testing.T) {
+	only(t, lab.MariaDB, "MySQL does not refuse that")
+	_, old, extra := errantReplica(t, "INSERT INTO lab.writes VALUES (9, 9)")
+	var reconnects atomic.Int32
+	var hasBackup atomic.Bool
+	at := rewriting(t, old, func(query string) string {
+		if !strings.Contains(query, "RESET MASTER") {
+			return query
+		}
+		if hasBackup.Load() && strings.Contains(query, "lock_wait_timeout") {
+			return failWith(client.LockWaitTimeout)
+		}
+		if reconnects.Add(-1) >= 0 {
+			readBinlog(t, old)
+		}
+		return "BEGIN NOT ATOMIC IF EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump')" +
+			" THEN " + failWith(4243) + "; END IF; END; " + query
+	})
+	s := servers(t, relayConfig())
+	hasBackup.Store(true)
+	_, err := s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	if err == nil || !strings.Contains(err.Error(), "backup") {
+		t.Errorf("during a backup: %v", err)
+	}
+	hasBackup.Store(false)
+	reconnects.Store(1000)
+	_, err = s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	if err == nil || !strings.Contains(err.Error(), "stop that reader") {
+		t.Errorf("with a reader that is always faster: %v", err)
+	}
+	reconnects.Store(2)
+	_, err = s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	must(t, err)
+	if st := look(t, old); st.Executed.Contains(extra) || st.HasUnprovedRevert {
+		t.Errorf("the server is at %s", st.Executed)
+	}
+}
+
+// readBinlog connects a reader of the binary log that does not register as a replica.
+func readBinlog(t *testing.T, s *lab.Server) {
+	conn, err := gomysql.Connect(s.Addr, lab.ReplUser.Name, lab.ReplUser.Password, "")
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	t.Cleanup(func() { conn.Close() })
+	_, _ = conn.Execute("SET @master_binlog_checksum='NONE', @mariadb_slave_capability=4")
+	conn.ResetSequence()
+	const header, dumpFromStart = "\x00\x00\x00\x00", "\x12\x04\x00\x00\x00\x00\x00\x63\x00\x00\x00"
+	_ = conn.WritePacket([]byte(header + dumpFromStart)) // the next call has the error
+	if _, err := conn.ReadPacket(); err != nil {
+		t.Error(err)
 	}
 }

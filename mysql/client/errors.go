@@ -65,6 +65,7 @@ const (
 	tlsRequired            = 3159
 	LockedForBackup        = 3857
 	TooManyWrongPasswords  = 3955
+	BinlogInUse            = 4243 // MariaDB
 )
 
 // DependsOnClient reports whether a refused login may succeed from another host, or a moment later.

@@ -279,8 +279,10 @@ func (mariadb) ReplicateFromExecuted(r *Reading) ([]sqltext.Statement, error) {
 	return []sqltext.Statement{withAdminWrites(r, setPosition(position))}, nil
 }
 
+// ResetBinlogs: from 12.3 on, RESET MASTER waits for a backup. It must not run long after the last
+// reading, because it would delete transactions that came meanwhile.
 func (mariadb) ResetBinlogs(r *Reading, position gtid.Set) sqltext.Statement {
-	return withAdminWrites(r, "RESET MASTER; "+setPosition(position))
+	return withAdminWrites(r, "SET STATEMENT lock_wait_timeout=2 FOR RESET MASTER; "+setPosition(position))
 }
 
 // setPosition writes to the table mysql.gtid_slave_pos.
