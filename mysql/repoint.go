@@ -253,7 +253,11 @@ func (a *actor) setSource(ctx context.Context, r *dialect.Reading, step model.St
 	}
 	switch c {
 	case nil:
-		p.RequestKey, p.Checks = !p.TLS.On, a.checksOf(ctx, step.Model)
+		checks, err := a.checksOf(ctx, step.Model)
+		if err != nil { // writes may be waiting for this replica
+			a.log.Warn("channel options not copied", "from", step.Model, "error", err)
+		}
+		p.RequestKey, p.Checks = !p.TLS.On, checks.For(r, p)
 	default:
 		p.Channel, p.RequestKey = c.Channel, !c.TLS.On && c.PublicKeyFile == ""
 		if c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo {
@@ -294,25 +298,21 @@ func needsPosition(r *dialect.Reading, step model.Step) bool {
 	return step.Position.IsZero()
 }
 
-// checksOf reads which checks the applier of another replica makes. If that fails, the server
-// replicates without them, because writes may be waiting for it.
-func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks dialect.ApplierChecks) {
+// checksOf reads the options of the applier of a replica.
+func (a *actor) checksOf(ctx context.Context, model topology.Addr) (checks dialect.ApplierChecks, err error) {
 	if model == "" {
-		return checks
+		return checks, nil
 	}
 	const limit = 500 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, a.allow(limit))
 	defer cancel()
 	other, err := session.Dial(ctx, model, a.cfg)
-	if err == nil {
-		defer other.Close()
-		var rows sqltext.Result
-		if rows, err = other.QueryOne(ctx, dialect.ReadApplierChecks); err == nil {
-			return dialect.ParseApplierChecks(rows.First())
-		}
+	if err != nil {
+		return checks, err
 	}
-	a.log.Warn("channel options not copied", "from", model, "error", err)
-	return checks
+	defer other.Close()
+	rows, err := other.QueryOne(ctx, dialect.ReadApplierChecks)
+	return dialect.ParseApplierChecks(rows.First()), err
 }
 
 // sourceAccount returns the account for the source. An empty user means that the server keeps its

@@ -202,10 +202,16 @@ func (a *actor) refuseWeakerChannel(ctx context.Context, r *dialect.Reading, tar
 		if c.Channel == topology.UpstreamChannel {
 			continue
 		}
-		switch {
-		case (c.TLS.On && !own.On) || (c.TLS.Verify && !own.Verify):
+		if (c.TLS.On && !own.On) || (c.TLS.Verify && !own.Verify) {
 			return a.failed("its present channel uses stricter TLS options than mysql.replication_tls")
-		case r.State.Executed.Flavor() == gtid.MySQL && a.checksOf(ctx, target) != dialect.ApplierChecks{}:
+		}
+		if r.IsMariaDB() {
+			continue
+		}
+		switch checks, err := a.checksOf(ctx, target); {
+		case err != nil:
+			return a.fail(sqltext.Plain(dialect.ReadApplierChecks), err)
+		case checks != dialect.ApplierChecks{}:
 			return a.failed("its present channel restricts the applier, which Remora cannot carry to another primary")
 		}
 	}
