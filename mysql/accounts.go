@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
 	"github.com/remora-ha/remora/mysql/sqltext"
@@ -70,19 +71,20 @@ func (a *actor) names(ctx context.Context, query string, limit int) (names []str
 const activeFor = 5 * time.Second
 
 // privilegedSessions returns the sessions of applications that could write to a server after Remora
-// has set it read-only. It is nil for a server that is read-only already.
-func (a *actor) privilegedSessions(ctx context.Context) (list []model.PrivilegedSession) {
+// has set it read-only. It is nil for a server that is read-only already. Without SELECT on
+// mysql.* there is no answer, which the condition privileged_account reports.
+func (a *actor) privilegedSessions(ctx context.Context) (list []model.PrivilegedSession, hasFailed bool) {
 	query := a.session.Dialect.Texts().PrivilegedUsers
 	if query == "" {
-		return nil
+		return nil, false
 	}
 	users, err := a.session.QueryOne(ctx, query)
 	if err != nil || len(users) == 0 {
-		return nil
+		return nil, err != nil && !client.LacksPrivilege(err)
 	}
 	processes, err := a.processes(ctx, a.session)
 	if err != nil {
-		return nil
+		return nil, true
 	}
 	for _, p := range applicationSessions(processes, a.keep()) {
 		isPrivileged := func(row sqltext.Row) bool { return strings.HasPrefix(row["grantee"], "'"+p.user+"'@") }
@@ -96,7 +98,7 @@ func (a *actor) privilegedSessions(ctx context.Context) (list []model.Privileged
 		}
 		list[n].Active = list[n].Active || p.isActiveTool()
 	}
-	return list
+	return list, false
 }
 
 // showsDefiner reports whether a session seems to run a trigger or a routine. MariaDB's process

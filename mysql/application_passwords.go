@@ -55,7 +55,10 @@ func (s *Servers) wrongPasswords(ctx context.Context, a *actor, passwords map[st
 	if len(mayLogIn) == 0 {
 		return []topology.WrongPassword{}
 	}
-	connected, _ := a.sessionUsers(ctx)
+	connected, err := a.sessionUsers(ctx)
+	if err != nil { // a user without sessions would count as obsolete
+		return nil
+	}
 	return xslices.Map(slices.Sorted(maps.Keys(mayLogIn)), func(user string) topology.WrongPassword {
 		return topology.WrongPassword{Server: a.addr, User: user, HasSessions: slices.Contains(connected, user)}
 	})

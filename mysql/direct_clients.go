@@ -6,32 +6,67 @@ import (
 	"net"
 	"slices"
 
+	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
+	"github.com/remora-ha/remora/mysql/session"
+	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
 // systemDatabases are the ones that monitoring tools use.
 var systemDatabases = []string{"", "mysql", "sys", "performance_schema", "information_schema"}
 
-// hasDirectClients returns [model.ServerTest.HasDirectClients]. Each proxy of a voter is on a host
-// from which Remora has a session. proxyUsers has a key for each user of the proxy.
+// hasDirectClients returns [model.ServerTest.HasDirectClients]. proxyUsers has a key for each user
+// of the proxy; nil if they are unknown.
+//
+// A session is that of a voter's proxy if it comes from a host from which Remora has a session, and
+// names ProxySQL as its program. If the server knows no program, a user of the proxy must suffice.
 func (a *actor) hasDirectClients(ctx context.Context, r *dialect.Reading, proxyUsers map[string]string) *bool {
 	if r == nil || r.IsMariaDB() || !r.State.Writable() {
 		return nil
 	}
 	processes, err := a.processes(ctx, a.session)
-	if err != nil {
+	isForeign := func(line sqltext.Row) bool { return line["User"] != a.cfg.User }
+	if err != nil || !slices.ContainsFunc(processes, isForeign) { // without PROCESS, the list has only Remora
+		return nil
+	}
+	isProxySQL, err := a.sessionsOfProxySQL(ctx)
+	if err != nil && !client.LacksPrivilege(err) {
 		return nil
 	}
 	hasSidecar := map[string]bool{}
 	for _, line := range processes {
-		if line["User"] == a.cfg.User {
+		if !isForeign(line) {
 			hasSidecar[withoutPort(line["Host"])] = true
 		}
 	}
-	return new(slices.ContainsFunc(applicationSessions(processes, []string{a.cfg.User}), func(p process) bool {
-		_, isOfApplication := proxyUsers[p.user]
-		return !hasSidecar[withoutPort(p.host)] && (isOfApplication || !slices.Contains(systemDatabases, p.database))
-	}))
+	for _, p := range applicationSessions(processes, []string{a.cfg.User}) {
+		_, isOfProxyUser := proxyUsers[p.user]
+		isProxy, hasProgram := isProxySQL[p.id]
+		if !hasProgram {
+			isProxy = isOfProxyUser
+		}
+		switch {
+		case isProxy && hasSidecar[withoutPort(p.host)]:
+		case proxyUsers == nil:
+			return nil
+		case isOfProxyUser || !slices.Contains(systemDatabases, p.database):
+			return new(true)
+		}
+	}
+	return new(false)
+}
+
+// sessionsOfProxySQL reports for each session with connection attributes whether ProxySQL has
+// opened it. Without performance_schema there are none.
+func (a *actor) sessionsOfProxySQL(ctx context.Context) (map[uint64]bool, error) {
+	const query = "SELECT PROCESSLIST_ID AS id, MAX(ATTR_NAME = 'program_name' AND ATTR_VALUE LIKE 'proxysql%') AS proxy" +
+		" FROM performance_schema.session_connect_attrs GROUP BY PROCESSLIST_ID"
+	rows, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(query, session.TimeLeft(ctx)/3))
+	isProxy := map[uint64]bool{}
+	for _, row := range rows {
+		isProxy[uint64(row.Integer("id"))] = row.On("proxy")
+	}
+	return isProxy, err
 }
 
 // withoutPort returns the host of a session.

@@ -58,7 +58,7 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 			r = a.tryRead(ctx)
 		}
 		if writes {
-			found.Privileged = a.privilegedSessions(ctx)
+			found.Privileged, found.HasOldSessions = a.privilegedSessions(ctx)
 			found.Databases, found.TLSAccounts = a.databases(ctx), a.tlsAccounts(ctx)
 			found.HasTables = a.hasTables(ctx, r)
 			found.Write, found.IsLocked = a.writesFail(ctx)

@@ -46,8 +46,8 @@ type ServerTest struct {
 	TLSAccounts []string `json:"tls_accounts,omitempty"`
 	// WrongPasswords reach the decisions as a part of [topology.LoginFailures]. Nil: not compared.
 	WrongPasswords []topology.WrongPassword `json:"-"`
-	// HasDirectClients reports whether a writable MySQL server has sessions of applications from hosts
-	// without a voter. Nil: it was never read.
+	// HasDirectClients reports whether a writable MySQL server has sessions of applications that do
+	// not come from the proxy of a voter. Nil: it is unknown.
 	HasDirectClients *bool `json:"has_direct_clients,omitempty"`
 	// HasOldAccounts is true if this test could not read the accounts, so they are from an earlier
 	// one.
@@ -68,6 +68,9 @@ type ServerTest struct {
 	HasReadLogs bool `json:"has_read_logs,omitempty"`
 	// Privileged are the sessions on a primary that read_only would not stop.
 	Privileged []PrivilegedSession `json:"privileged,omitempty"`
+	// HasOldSessions is true if this test could not read those sessions, so Privileged is from an
+	// earlier one.
+	HasOldSessions bool `json:"has_old_sessions,omitempty"`
 }
 
 // MaxDatabases is the largest number of databases that tests compare.

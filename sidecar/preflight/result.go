@@ -18,6 +18,7 @@ type result struct {
 	isNews       bool // it differs from the one before, or is the first and has a problem
 
 	preflightAt        time.Time // when the replication account was tested last
+	clientsAt          time.Time // when HasDirectClients was read
 	refused            refusal   // of Remora's account
 	refusedReplication refusal
 
@@ -29,7 +30,15 @@ type result struct {
 func merge(before, now result) result {
 	now.refused = before.refused.after(cmp.Or(now.Login, now.Failure), now.At)
 	if !now.hasWrites {
-		now.Write, now.IsLocked, now.Privileged = before.Write, before.IsLocked, before.Privileged
+		now.Write, now.IsLocked, now.HasOldSessions = before.Write, before.IsLocked, before.HasOldSessions
+	}
+	if !now.hasWrites || now.HasOldSessions || now.Cause.Kind != "" {
+		now.Privileged = before.Privileged
+	}
+	now.clientsAt = now.At
+	// A server that shuts down has closed its port, so it gets no further clients.
+	if !now.hasWrites || now.Cause.Kind == topology.CauseConnectionRefused {
+		now.HasDirectClients, now.clientsAt = before.HasDirectClients, before.clientsAt
 	}
 	if !now.HasReadLogs { // a gap in the binary log remains after a promotion
 		now.Purged = before.Purged
@@ -37,7 +46,6 @@ func merge(before, now result) result {
 	if now.Accounts == nil { // those of a dead primary show which users the new one needs
 		now.Accounts, now.HasOldAccounts = before.Accounts, before.Accounts != nil
 	}
-	now.HasDirectClients = cmp.Or(now.HasDirectClients, before.HasDirectClients)
 	if now.WrongPasswords == nil {
 		now.WrongPasswords = before.WrongPasswords
 	}

@@ -32,6 +32,8 @@ const (
 	askedLimit = time.Second
 	// accountEvery is how often a follower tests the replication account.
 	accountEvery = time.Minute
+	// clientsValidFor limits the age of an answer about direct clients, which later tests may keep.
+	clientsValidFor = time.Minute
 )
 
 // Tester tests one server with new sessions, and makes no lasting changes.
@@ -107,6 +109,9 @@ func (t *Tests) Of(s *topology.Snapshot) (list []model.ServerTest) {
 		last := t.samples.Last(server.Addr).Value
 		if last.refused.isSet() {
 			last.At = s.TakenAt
+		}
+		if s.TakenAt.Sub(last.clientsAt) >= clientsValidFor {
+			last.HasDirectClients = nil
 		}
 		if last.Server != "" {
 			list = append(list, last.ServerTest)

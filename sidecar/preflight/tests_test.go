@@ -169,3 +169,34 @@ func TestAPreflightIsRepeatedAfterItsInterval(t *testing.T) {
 		t.Error("it is not due")
 	}
 }
+
+func TestOnlyAClosedPortKeepsTheAnswerAboutDirectClients(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		cause   topology.CauseKind
+		after   time.Duration
+		isKnown bool
+	}{
+		"a shutdown":             {topology.CauseConnectionRefused, 5 * time.Second, true},
+		"a port closed for long": {topology.CauseConnectionRefused, time.Minute, false},
+		"a failed process list":  {"", 5 * time.Second, false},
+		"too many connections":   {topology.CauseConnectionLimit, 5 * time.Second, false},
+	} {
+		found, later := newTests(), now.Add(c.after)
+		found.keep(full(model.ServerTest{Server: fake.A, At: now, HasDirectClients: new(false)}))
+		found.keep(full(model.ServerTest{Server: fake.A, At: later, Cause: model.Cause{Kind: c.cause}}))
+		got := found.Of(&topology.Snapshot{TakenAt: later, Servers: []topology.Server{{Addr: fake.A}}})
+		if isKnown := got[0].HasDirectClients != nil; isKnown != c.isKnown {
+			t.Errorf("after %s, the answer is known: %t", name, isKnown)
+		}
+	}
+}
+
+func TestAFailedTestKeepsThePrivilegedSessions(t *testing.T) {
+	before := full(model.ServerTest{Privileged: []model.PrivilegedSession{{User: "tool"}}})
+	for _, failed := range []model.ServerTest{{HasOldSessions: true}, {Cause: model.Cause{Kind: topology.CauseTLS}}} {
+		if got := merge(before, full(failed)); len(got.Privileged) == 0 {
+			t.Errorf("they are forgotten after %+v", failed)
+		}
+	}
+}

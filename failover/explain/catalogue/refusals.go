@@ -142,7 +142,7 @@ var refusals = []model.Problem{
 		Rule: "privileged_session", IsWaivable: true,
 		RefusalTitle: "A client of the primary can bypass read_only",
 		Meaning: "A client has an active session on the primary, and its account can write even when read_only is " +
-			"on.",
+			"on. Remora also refuses if it cannot read these sessions.",
 		Remedy: "Stop that client, or revoke SUPER and READ_ONLY ADMIN from its account.",
 		Effect: "later writes of that client exist only on the old primary",
 	},

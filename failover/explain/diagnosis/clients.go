@@ -223,7 +223,14 @@ const DirectSessionsCheck = "direct sessions"
 func PrivilegedSessions(c *assess.Cluster) []assess.Precondition {
 	const name = DirectSessionsCheck
 	t := c.RecentTest(c.PrimaryAddr)
-	if t == nil || len(t.Privileged) == 0 {
+	switch {
+	case t == nil:
+		return nil
+	case t.HasOldSessions:
+		return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "privileged_session",
+			"Remora could not read whether sessions can bypass read_only on %s", c.PrimaryAddr).
+			Advising("try again; if it fails again, run `remora doctor`").Waivable())}
+	case len(t.Privileged) == 0:
 		return nil
 	}
 	var all, active []string

@@ -26,10 +26,12 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 		return b
 	}
 	all := []string{"app", "remora"}
+	unread := tested(all)
+	unread.Case.ServerTests[0].HasOldSessions = true
 	for rule, cases := range map[string][]*scene.Builder{
 		"":                   {tested(all), tested(nil), tested(all, model.PrivilegedSession{User: "dba"})},
 		"users":              {tested([]string{"remora"})},
-		"privileged_session": {tested(all, model.PrivilegedSession{User: "ghost", Active: true})},
+		"privileged_session": {tested(all, model.PrivilegedSession{User: "ghost", Active: true}), unread},
 	} {
 		for _, b := range cases {
 			if d := decision.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || (rule != "" &&
