@@ -143,7 +143,7 @@ var proxyChecks = []Check{
 		look: proxies(func(_ *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			if have, ok := p.Runtime[varInsertDelay]; ok && number(have) == 0 && p.UsesInsertIDs {
 				add(diagnostics.Error, "", "Alternatively, call LAST_INSERT_ID() only in the same transaction as the INSERT.",
-					"applications use LAST_INSERT_ID() in later statements, and %s is 0", varInsertDelay).
+					"applications use LAST_INSERT_ID() or a similar word, and %s is 0", varInsertDelay).
 					setProxy(varInsertDelay, "5")
 			}
 		}),

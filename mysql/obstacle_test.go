@@ -147,12 +147,14 @@ func TestTriggersAndRoutinesThatUseInsertIDs(t *testing.T) {
 		{"CREATE TRIGGER lab.t BEFORE INSERT ON lab.child FOR EACH ROW SET NEW.parent = last_insert_id()", true},
 		{"DROP TRIGGER lab.t", false},
 		{"CREATE PROCEDURE lab.p() INSERT INTO lab.child (parent) VALUES (@@session.identity)", true},
+		{"DROP PROCEDURE lab.p", false},
+		{"CREATE VIEW lab.v AS SELECT row_count() AS n", true},
 	} {
 		must(t, server.Exec(testContext(t), step.statement))
-		uses, err := s.RemembersInsertIDs(testContext(t), addr(server))
+		found, err := s.StoredPrograms(testContext(t), addr(server))
 		must(t, err)
-		if uses != step.uses {
-			t.Errorf("after %s: %v", step.statement, uses)
+		if !found.WereRead || (found.Stateful+found.Hidden > 0) != step.uses {
+			t.Errorf("after %s: %+v", step.statement, found)
 		}
 	}
 }

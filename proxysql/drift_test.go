@@ -98,7 +98,7 @@ func TestNothingIsLoadedThatProxySQLClusterCopies(t *testing.T) {
 			"LOAD PROXYSQL SERVERS TO RUNTIME")
 		defer sqlExec(t, b.Proxy, "DELETE FROM proxysql_servers", "LOAD PROXYSQL SERVERS TO RUNTIME")
 		b = newBench(t, b.Proxy)
-		b.admin.cfg.QueryRule = true
+		b.asSidecar("app")
 		before, rules := variables(t, b.Proxy), table(t, b.Proxy, "SELECT rule_id FROM mysql_query_rules")
 		mine := tens
 		mine.RemoveConflicts = true
@@ -222,4 +222,25 @@ func variables(t testing.TB, p *lab.Proxy) map[string]string {
 	}
 	must(t, rows.Err())
 	return all
+}
+
+// A sidecar has died between the statements of a hold.
+func TestAnInterruptedChangeOfRemoraIsNotThatOfAnotherTool(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		r := route(5, "db1:3306", topology.Open)
+		b.apply(t, r)
+		const hold = "UPDATE mysql_servers SET status = 'OFFLINE_SOFT' WHERE hostgroup_id = 10 AND hostname = 'db1'"
+		sqlExec(t, b.Proxy, guards{{ours, r.Epoch, "dead-1"}}.raise().text, hold)
+		next := newBench(t, b.Proxy)
+		if p := next.status(t, r); !p.IsUnconfirmed {
+			t.Error("the interruption is not seen")
+		}
+		if p := next.apply(t, r); len(p.Drift) > 0 || p.IsUnconfirmed {
+			t.Errorf("after the interruption: %+v", p)
+		}
+		sqlExec(t, b.Proxy, hold)
+		if p := next.apply(t, r); len(p.Drift) != 1 {
+			t.Errorf("after the same change by a person: %+v", p)
+		}
+	})
 }

@@ -202,7 +202,8 @@ func TestRoutesFencesAndTheDoctorReadNoTableOfTheClients(t *testing.T) {
 	s := database(t)
 	onProxies(t, func(t *testing.T, b *bench) {
 		var sent strings.Builder
-		b.admin.cfg.QueryRule, b.admin.log = true, slog.New(slog.NewTextHandler(&sent, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		b.asSidecar()
+		b.admin.log = slog.New(slog.NewTextHandler(&sent, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		r := topology.Route{Cluster: "main", Epoch: 1, Writer: topology.MustParseAddr(s.Addr), Mode: topology.Open}
 		b.apply(t, r)
 		b.status(t, r)

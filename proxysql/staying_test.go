@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// A switchover waits for the sessions that AttachedSessions lists. Sessions that always keep
+// A switchover waits for the sessions that are not IsKept. Sessions that always keep
 // their connection would only delay it.
 func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
@@ -20,6 +20,7 @@ func TestOnlySessionsThatReturnTheirConnectionsAreAwaited(t *testing.T) {
 			t.Helper()
 			eventually(t, what, func() (bool, string) {
 				list, err := b.admin.AttachedSessions(within(t), tens)
+				list = slices.DeleteFunc(list, func(s AttachedSession) bool { return s.IsKept && !s.HasLock })
 				return err == nil && len(list) == want, fmt.Sprint(list, ", want ", want, " sessions: ", err)
 			})
 		}

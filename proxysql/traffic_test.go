@@ -102,7 +102,7 @@ func TestAPausedProxyIsDrainedOnlyWithoutConnections(t *testing.T) {
 		}
 		row, err := s.Row(within(t), fmt.Sprintf("SELECT USER, HOST FROM information_schema.PROCESSLIST "+
 			"WHERE HOST LIKE '%%:%d'", p.Attached[0].Port))
-		if !p.Attached[0].Is(row["USER"], row["HOST"]) {
+		if !p.Attached[0].Is(0, row["USER"], row["HOST"]) {
 			t.Errorf("the server does not have the connection %v: %v", p.Attached[0], err)
 		}
 		must(t, tx.Commit())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -99,12 +100,12 @@ func (b *busyPrimary) Test(_ context.Context, addr topology.Addr, _ bool) model.
 	return model.ServerTest{Server: addr, At: time.Now()}
 }
 
-func (*busyPrimary) RemembersInsertIDs(context.Context, topology.Addr) (bool, error) {
-	return false, nil
+func (*busyPrimary) StoredPrograms(context.Context, topology.Addr) (diagnostics.StoredPrograms, error) {
+	return diagnostics.StoredPrograms{WereRead: true}, nil
 }
 
-func (*busyPrimary) OpenTransactions(context.Context, topology.Addr) (open, idle int, err error) {
-	return 0, 0, nil
+func (*busyPrimary) OpenTransactions(context.Context, topology.Addr) (open []uint64, idle int, err error) {
+	return nil, 0, nil
 }
 
 func (b *busyPrimary) AwaitShortTransactions(ctx context.Context, _ topology.Addr) error {

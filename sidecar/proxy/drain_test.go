@@ -19,7 +19,7 @@ func TestTransactionsNeedAttemptsAlsoWhileNoneIsOpen(t *testing.T) {
 	for _, want := range []bool{false, true} {
 		p := &Local{Dependencies: Dependencies{Admin: committedProxy{hasSeen: want}, Preparing: &Preparations{},
 			Specs: func() *ledger.Specs { return &ledger.Specs{} }}}
-		if err := p.Prepare(t.Context(), "main"); err != nil {
+		if err := p.Prepare(t.Context(), "main", false); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := p.MayNeedAttempts(t.Context(), "main"); got != want || err != nil {

@@ -99,7 +99,7 @@ func (p *Local) Prepare(ctx context.Context, cluster string, keepsInserts bool) 
 			return err
 		}
 	}
-	relreleasedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
+	releasedAt, hg := time.Now(), p.Specs().Clusters[cluster].Hostgroups
 	hasTransactions, err := p.Admin.HasSeenTransactions(ctx)
 	seen.hasTransactions = hasTransactions || err != nil
 	list, err := p.Admin.AttachedSessions(ctx, hg)

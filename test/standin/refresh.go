@@ -234,7 +234,7 @@ func (a *admin) fillProcesses(ctx context.Context) error {
 	}
 	for _, s := range a.router.list() {
 		v := s.view()
-		if leadingNumber(a.router.settings.Load().raw["mysql-show_processlist_extended"]) == 0 {
+		if leadingNumber(a.router.settings().raw["mysql-show_processlist_extended"]) == 0 {
 			v.extended = nil
 		}
 		if err := a.store.insert(ctx, "stats.stats_mysql_processlist", 0, v.id, v.user, v.schema, v.host, v.port, v.group,
