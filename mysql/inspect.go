@@ -46,14 +46,18 @@ func (s *Servers) Inspect(ctx context.Context, addr topology.Addr, isReplica boo
 		if err != nil {
 			return err
 		}
-		open, _ := a.session.QueryOne(ctx, openTransactions) // the rest is still useful
+		open, err := a.ask(ctx, openTransactions) // after an error, the list may still show a lock
 		x := inspection{actor: a, list: list, open: open,
 			sessions: lockHolders(list, open, a.cfg.User, a.cfg.ReplicationUser)}
 		b = x.inspect(ctx, isReplica)
-		if isReplica && !b.IsLocked {
-			b.LacksPrimaryKey = (b.Statement == "UPDATE" || b.Statement == "DELETE") && x.lacksUniqueKey(ctx, b.Table)
-			b.WaitsForCommits = x.mostlyCommits(ctx)
+		if !isReplica || b.IsLocked {
+			return nil
 		}
+		if err != nil { // the applier may wait for a row
+			return err
+		}
+		b.LacksPrimaryKey = (b.Statement == "UPDATE" || b.Statement == "DELETE") && x.lacksUniqueKey(ctx, b.Table)
+		b.WaitsForCommits = x.mostlyCommits(ctx)
 		return nil
 	}
 	// A server without free connections can be read only through the idle session of the heartbeats.

@@ -83,9 +83,16 @@ func TestAChannelWhoseOptionsAreUnknownIsNotReplaced(t *testing.T) {
 	source, cfg := addr(top.Primary()), relayConfig()
 	cfg.Upstream = new(relayConfig())
 	err := servers(t, cfg).Do(testContext(t), model.Step{Kind: model.FollowUpstream, Source: source,
-		Target: failing(t, top.Servers[1], dialect.ReadApplierChecks),
+		Target:   failing(t, top.Servers[1], dialect.ReadApplierChecks),
 		Upstream: &model.UpstreamPlan{Addresses: []topology.Addr{source}}})
 	if err == nil || !strings.Contains(err.Error(), "replication_applier_configuration") {
 		t.Errorf("it says %v", err)
+	}
+}
+
+func TestAnApplierIsNotCalledUnlockedWithoutTheTransactions(t *testing.T) {
+	at := failing(t, alone(t, lab.ServerOptions{}), openTransactions)
+	if found, err := servers(t, relayConfig()).Inspect(testContext(t), at, true); err == nil {
+		t.Errorf("it says %+v", found)
 	}
 }

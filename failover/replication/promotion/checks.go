@@ -67,7 +67,7 @@ var PromotionChecks = []PromotionCheck{
 		if s.RecentTest(x.Addr) == nil {
 			return fmt.Sprintf("Remora has not run a login test on %s, but has seen nothing that would block writes", x.Addr)
 		}
-		return fmt.Sprintf("Remora can log in to %s, and nothing is blocking writes", x.Addr)
+		return fmt.Sprintf("Remora can log in to %s, and has seen nothing that would block writes", x.Addr)
 	}},
 	{"wait count", func(s *selection, x *Candidate) string {
 		if s.Policy.Durability != policy.SemiSync {
