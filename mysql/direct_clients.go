@@ -59,9 +59,7 @@ func (a *actor) hasDirectClients(ctx context.Context, r *dialect.Reading, proxyU
 // sessionsOfProxySQL reports for each session with connection attributes whether ProxySQL has
 // opened it. Without performance_schema there are none.
 func (a *actor) sessionsOfProxySQL(ctx context.Context) (map[uint64]bool, error) {
-	const query = "SELECT PROCESSLIST_ID AS id, MAX(ATTR_NAME = 'program_name' AND ATTR_VALUE LIKE 'proxysql%') AS proxy" +
-		" FROM performance_schema.session_connect_attrs GROUP BY PROCESSLIST_ID"
-	rows, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(query, session.TimeLeft(ctx)/3))
+	rows, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(dialect.ProxySessions, session.TimeLeft(ctx)/3))
 	isProxy := map[uint64]bool{}
 	for _, row := range rows {
 		isProxy[uint64(row.Integer("id"))] = row.On("proxy")

@@ -217,8 +217,8 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 	return p.done, a.forgetReceived(ctx, r, request.Set)
 }
 
-// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB 12.3
-// refuses that while they have a reader, which may be ending, or may have connected again.
+// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB
+// 12.3 refuses that while they have a reader, which may be ending, or may have connected again.
 func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, position gtid.Set) error {
 	const attempts, pause = 20, 25 * time.Millisecond
 	for range attempts {

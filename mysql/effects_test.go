@@ -16,8 +16,8 @@ import (
 )
 
 // destructive matches the statements that can delete a log or data.
-var destructive = regexp.MustCompile(`^"(SET STATEMENT \S+ FOR )?(RESET (SLAVE|REPLICA|MASTER|BINARY|%s)|PURGE |CLONE INSTANCE|TRUNCATE |` +
-	`DROP |CHANGE (MASTER|REPLICATION))`)
+var destructive = regexp.MustCompile(`^"(SET STATEMENT \S+ FOR )?(RESET (SLAVE|REPLICA|MASTER|BINARY|%s)|PURGE |` +
+	`CLONE INSTANCE|TRUNCATE |DROP |CHANGE (MASTER|REPLICATION))`)
 
 // effectsOfFunctions has the effect of each function that deletes something, including all that it
 // calls.

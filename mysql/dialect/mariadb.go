@@ -290,8 +290,8 @@ func setPosition(position gtid.Set) string {
 	return "SET GLOBAL gtid_slave_pos=" + sqltext.Quote(position.String())
 }
 
-// withAdminWrites puts statements between those of [Reading.AdminWrites]. The server itself restores
-// read_only, also after an error.
+// withAdminWrites puts statements between those of [Reading.AdminWrites]. The server itself
+// restores read_only, also after an error.
 func withAdminWrites(r *Reading, text string) sqltext.Statement {
 	if !r.isNoAdmin {
 		return sqltext.Plain("%s", text)

@@ -59,7 +59,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 	st := &topology.State{
 		Flavor: string(gtid.MariaDB), Version: vars["version"], ServerID: uint32(vars.Integer("server_id")),
 		ReportedAs: vars.Addr("report_host", "report_port"),
-		ReadOnly: !isOff(vars["read_only"]), TxReadOnly: vars.On("transaction_read_only", "tx_read_only"),
+		ReadOnly:   !isOff(vars["read_only"]), TxReadOnly: vars.On("transaction_read_only", "tx_read_only"),
 		LogBin: vars.On("log_bin"), LogReplicaUpdates: vars.On("log_slave_updates"), BinlogFormat: vars["binlog_format"],
 		GTIDMode: "ON", GTIDStrict: vars.On("gtid_strict_mode"),
 		Connections: status.Integer("threads_connected"), MaxConnections: vars.Integer("max_connections"),

@@ -325,3 +325,8 @@ const LockOwners = "SELECT o.PROCESSLIST_ID AS id FROM performance_schema.thread
 	" AND g.OBJECT_SCHEMA <=> w.OBJECT_SCHEMA AND g.OBJECT_NAME <=> w.OBJECT_NAME AND g.LOCK_TYPE <> w.LOCK_TYPE" +
 	" AND g.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_HIGH_PRIO', 'SHARED_UPGRADABLE')" +
 	" JOIN performance_schema.threads o ON o.THREAD_ID = g.OWNER_THREAD_ID WHERE t.PROCESSLIST_ID = %d"
+
+// ProxySessions lists the sessions of MySQL that have connection attributes. `proxy` is true for
+// those of ProxySQL, including its monitor.
+const ProxySessions = "SELECT PROCESSLIST_ID AS id, MAX(ATTR_NAME = 'program_name' AND ATTR_VALUE LIKE 'proxysql%')" +
+	" AS proxy FROM performance_schema.session_connect_attrs GROUP BY PROCESSLIST_ID"

@@ -30,7 +30,7 @@ type Reading struct {
 }
 
 // AdminWrites returns the statements around a write of Remora on a read-only server. Both are empty
-// unless the server also refuses the writes of administrators. Applications can write after neither.
+// unless the server also refuses the writes of administrators. Neither lets applications write.
 func (r *Reading) AdminWrites() (allow, forbid sqltext.Statement) {
 	switch {
 	case r.State.SuperReadOnly:
