@@ -29,9 +29,13 @@ func (a *actor) hasDirectClients(ctx context.Context, r *dialect.Reading, proxyU
 	if err != nil || !slices.ContainsFunc(processes, isForeign) { // without PROCESS, the list has only Remora
 		return nil
 	}
-	isProxySQL, err := a.sessionsOfProxySQL(ctx)
+	programs, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(dialect.ProxySessions, session.TimeLeft(ctx)/3))
 	if err != nil && !client.LacksPrivilege(err) {
 		return nil
+	}
+	isProxySQL := map[uint64]bool{}
+	for _, row := range programs {
+		isProxySQL[uint64(row.Integer("id"))] = row.On("proxy")
 	}
 	hasSidecar := map[string]bool{}
 	for _, line := range processes {
@@ -54,17 +58,6 @@ func (a *actor) hasDirectClients(ctx context.Context, r *dialect.Reading, proxyU
 		}
 	}
 	return new(false)
-}
-
-// sessionsOfProxySQL reports for each session with connection attributes whether ProxySQL has
-// opened it. Without performance_schema there are none.
-func (a *actor) sessionsOfProxySQL(ctx context.Context) (map[uint64]bool, error) {
-	rows, err := a.session.QueryOne(ctx, a.session.Dialect.Limited(dialect.ProxySessions, session.TimeLeft(ctx)/3))
-	isProxy := map[uint64]bool{}
-	for _, row := range rows {
-		isProxy[uint64(row.Integer("id"))] = row.On("proxy")
-	}
-	return isProxy, err
 }
 
 // withoutPort returns the host of a session.

@@ -232,11 +232,10 @@ func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, positi
 		if added := now.State.Executed.Subtract(proved); !added.Empty() {
 			return a.failed("it has executed %s during the revert", added)
 		}
-		err = a.do(ctx, a.session.Dialect.ResetBinlogs(now, position))
-		if client.ErrorNumber(err) == client.LockWaitTimeout {
+		switch err := a.do(ctx, a.session.Dialect.ResetBinlogs(now, position)); {
+		case client.ErrorNumber(err) == client.LockWaitTimeout:
 			return fmt.Errorf("%w; if a backup is running, wait for its end, and repeat the command", err)
-		}
-		if client.ErrorNumber(err) != client.BinlogInUse {
+		case client.ErrorNumber(err) != client.BinlogInUse:
 			return err
 		}
 		async.Sleep(ctx, pause) // the next statement notices the end of ctx

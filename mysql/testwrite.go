@@ -57,8 +57,7 @@ func (a *actor) testCommit(ctx context.Context, r *dialect.Reading) error {
 	switch n := client.ErrorNumber(err); {
 	case hasCommitted && n != 0 && n != client.LockWaitTimeout: // a DELETE may also fail for other reasons
 		a.log.Warn("table locks not tested", "error", err)
-	// MariaDB's NO_LOCK_NO_ADMIN stays, because a change of it could wait for the applier.
-	case client.LacksPrivilege(err), n == client.ServerReadOnly:
+	case client.LacksPrivilege(err), n == client.ServerReadOnly: // lowering NO_LOCK_NO_ADMIN could wait for the applier
 		a.log.Warn("test write not possible", "error", err, "solution", "`remora doctor` lists missing privileges")
 	default:
 		return err

@@ -17,18 +17,8 @@ type ApplierChecks struct {
 	user, host string // PRIVILEGE_CHECKS_USER
 	rowsOnly   bool   // REQUIRE_ROW_FORMAT
 	primaryKey string // REQUIRE_TABLE_PRIMARY_KEY_CHECK
-	applier    applier
+	applier    string // the options for an applier other than the default one
 }
-
-// applier has the options of a channel that does not use the default applier.
-type applier struct {
-	version     int // APPLIER_VERSION
-	workers     int // APPLIER_WORKER_COUNT
-	memoryLimit int // APPLIER_EVENT_MEMORY_LIMIT
-}
-
-// firstWithAppliers is the first release of MySQL that has these options.
-const firstWithAppliers = 260700
 
 var quotedAccount = regexp.MustCompile(`^['` + "`" + `](.+)['` + "`" + `]@['` + "`" + `](.*)['` + "`" + `]$`)
 
@@ -42,7 +32,12 @@ func ParseApplierChecks(row sqltext.Row) (c ApplierChecks) {
 		c.primaryKey = v
 	}
 	if version := row.Integer("APPLIER_VERSION"); version > 1 {
-		c.applier = applier{version, row.Integer("APPLIER_WORKER_COUNT"), row.Integer("APPLIER_EVENT_MEMORY_LIMIT")}
+		c.applier = fmt.Sprintf(", GTID_ONLY=1, APPLIER_VERSION=%d", version) // it requires GTID_ONLY
+		for _, name := range []string{"APPLIER_WORKER_COUNT", "APPLIER_EVENT_MEMORY_LIMIT"} {
+			if n := row.Integer(name); n > 0 {
+				c.applier += fmt.Sprintf(", %s=%d", name, n)
+			}
+		}
 	}
 	return c
 }
@@ -50,9 +45,10 @@ func ParseApplierChecks(row sqltext.Row) (c ApplierChecks) {
 // For returns the options that a server accepts for a new channel. Only the default applier works
 // with a delay or without GTID.
 func (c ApplierChecks) For(r *Reading, o SourceOptions) ApplierChecks {
+	const firstWithAppliers = 260700
 	isDelayed := o.Delay != nil && *o.Delay > 0
 	if r.Release() < firstWithAppliers || isDelayed || !o.At.IsZero() {
-		c.applier = applier{}
+		c.applier = ""
 	}
 	return c
 }
@@ -67,14 +63,5 @@ func (c ApplierChecks) clause() (text string) {
 	if c.primaryKey != "" {
 		text += ", REQUIRE_TABLE_PRIMARY_KEY_CHECK=" + c.primaryKey
 	}
-	if c.applier.version > 0 { // it requires GTID_ONLY, and REQUIRE_ROW_FORMAT, which was copied
-		text += fmt.Sprintf(", GTID_ONLY=1, APPLIER_VERSION=%d", c.applier.version)
-	}
-	if c.applier.workers > 0 {
-		text += fmt.Sprintf(", APPLIER_WORKER_COUNT=%d", c.applier.workers)
-	}
-	if c.applier.memoryLimit > 0 {
-		text += fmt.Sprintf(", APPLIER_EVENT_MEMORY_LIMIT=%d", c.applier.memoryLimit)
-	}
-	return text
+	return text + c.applier
 }

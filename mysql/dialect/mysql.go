@@ -93,13 +93,11 @@ func (*mysql) IsReadOnly(st *topology.State) bool { return st.SuperReadOnly }
 // SuperReadOnlyOff is for servers whose state has SuperReadOnly: those are MySQL.
 const SuperReadOnlyOff = "SET GLOBAL super_read_only=0"
 
-const superReadOnlyOn = "SET GLOBAL super_read_only=1"
-
 // SetReadOnly: super_read_only=1 also sets read_only=1, and read_only=0 also sets
 // super_read_only=0.
 func (*mysql) SetReadOnly(on bool) sqltext.Statement {
 	if on {
-		return sqltext.Plain(superReadOnlyOn)
+		return sqltext.Plain("SET GLOBAL super_read_only=1")
 	}
 	return sqltext.Plain("SET GLOBAL read_only=0")
 }
@@ -326,7 +324,6 @@ const LockOwners = "SELECT o.PROCESSLIST_ID AS id FROM performance_schema.thread
 	" AND g.LOCK_TYPE NOT IN ('SHARED_READ', 'SHARED_HIGH_PRIO', 'SHARED_UPGRADABLE')" +
 	" JOIN performance_schema.threads o ON o.THREAD_ID = g.OWNER_THREAD_ID WHERE t.PROCESSLIST_ID = %d"
 
-// ProxySessions lists the sessions of MySQL that have connection attributes. `proxy` is true for
-// those of ProxySQL, including its monitor.
+// ProxySessions lists the sessions of MySQL that have attributes. `proxy` marks those of ProxySQL.
 const ProxySessions = "SELECT PROCESSLIST_ID AS id, MAX(ATTR_NAME = 'program_name' AND ATTR_VALUE LIKE 'proxysql%')" +
 	" AS proxy FROM performance_schema.session_connect_attrs GROUP BY PROCESSLIST_ID"

@@ -34,7 +34,7 @@ type Reading struct {
 func (r *Reading) AdminWrites() (allow, forbid sqltext.Statement) {
 	switch {
 	case r.State.SuperReadOnly:
-		return sqltext.Plain(SuperReadOnlyOff), sqltext.Plain(superReadOnlyOn)
+		return sqltext.Plain(SuperReadOnlyOff), mysql84.SetReadOnly(true)
 	case r.isNoAdmin:
 		return sqltext.Plain("SET GLOBAL read_only='NO_LOCK'"), sqltext.Plain("SET GLOBAL read_only='NO_LOCK_NO_ADMIN'")
 	}
