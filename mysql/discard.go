@@ -217,8 +217,8 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 	return p.done, a.forgetReceived(ctx, r, request.Set)
 }
 
-// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB 12.3
-// refuses that while they have a reader, which may be ending, or may have connected again.
+// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB
+// 12.3 refuses that while they have a reader, which may be ending, or may have connected again.
 func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, position gtid.Set) error {
 	const attempts, pause = 20, 25 * time.Millisecond
 	for range attempts {
@@ -232,11 +232,10 @@ func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, positi
 		if added := now.State.Executed.Subtract(proved); !added.Empty() {
 			return a.failed("it has executed %s during the revert", added)
 		}
-		err = a.do(ctx, a.session.Dialect.ResetBinlogs(now, position))
-		if client.ErrorNumber(err) == client.LockWaitTimeout {
+		switch err := a.do(ctx, a.session.Dialect.ResetBinlogs(now, position)); {
+		case client.ErrorNumber(err) == client.LockWaitTimeout:
 			return fmt.Errorf("%w; if a backup is running, wait for its end, and repeat the command", err)
-		}
-		if client.ErrorNumber(err) != client.BinlogInUse {
+		case client.ErrorNumber(err) != client.BinlogInUse:
 			return err
 		}
 		async.Sleep(ctx, pause) // the next statement notices the end of ctx

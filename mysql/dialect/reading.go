@@ -30,11 +30,11 @@ type Reading struct {
 }
 
 // AdminWrites returns the statements around a write of Remora on a read-only server. Both are empty
-// unless the server also refuses the writes of administrators. Applications can write after neither.
+// unless the server also refuses the writes of administrators. Neither lets applications write.
 func (r *Reading) AdminWrites() (allow, forbid sqltext.Statement) {
 	switch {
 	case r.State.SuperReadOnly:
-		return sqltext.Plain(SuperReadOnlyOff), sqltext.Plain(superReadOnlyOn)
+		return sqltext.Plain(SuperReadOnlyOff), mysql84.SetReadOnly(true)
 	case r.isNoAdmin:
 		return sqltext.Plain("SET GLOBAL read_only='NO_LOCK'"), sqltext.Plain("SET GLOBAL read_only='NO_LOCK_NO_ADMIN'")
 	}
