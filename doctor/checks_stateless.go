@@ -19,11 +19,14 @@ func adviseStateless(f *Facts, found *hits) {
 		var pinned []diagnostics.PinnedSessions
 		var nodes []string
 		for _, n := range xslices.Filter(f.Nodes, func(n Node) bool { return n.hasProxy() }) {
-			list := xslices.Filter(n.Proxy.Pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain && c.owns(s.Hostgroup) })
-			if len(list) > 0 {
-				pinned, nodes = append(pinned, list...), append(nodes, n.Name)
+			for _, u := range xslices.Filter(n.Proxy.Users, func(u User) bool { return c.owns(u.Group) }) {
+				use := n.Proxy.StateUse[u.Name]
+				mayGain := use.CanPin && !slices.Contains(n.Proxy.StatelessUsers, u.Name)
+				pinned = append(pinned, diagnostics.PinnedSessions{User: u.Name, State: use, MayGain: mayGain})
+				if mayGain && !slices.Contains(nodes, n.Name) {
+					nodes = append(nodes, n.Name)
+				}
 			}
-			pinned = append(pinned, xslices.Filter(n.Proxy.Pinned, diagnostics.PinnedSessions.IsEvidence)...)
 		}
 		var programs diagnostics.StoredPrograms
 		if w := c.writer(); w != nil {
@@ -41,7 +44,7 @@ func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 			add(diagnostics.Warning, "", "Correct the name, or remove it.",
 				"proxysql.stateless_users names %s, which is not an active user of this proxy", name)
 		}
-		if slices.ContainsFunc(p.Pinned, func(s diagnostics.PinnedSessions) bool { return s.User == name && s.State.IsSeen }) {
+		if p.StateUse[name].IsSeen {
 			add(diagnostics.Warning, "", "Remove the user from the key, unless it does that only within a transaction, or "+
 				"within the statement that sets the value.", "user %s is declared stateless, but has used LAST_INSERT_ID(), "+
 				"ROW_COUNT() or a similar word", name)

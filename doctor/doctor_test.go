@@ -227,8 +227,8 @@ var sicknesses = []sick{
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", "", all(proxy(0, varQueryRetries, "1"), func(f *Facts) { f.Nodes[0].Proxy.WhyNoLoad = "it is copied" })},
 	{"proxy_retry_rule", diagnostics.Error, "n1's proxy", "query rule 7", "", func(f *Facts) { f.Nodes[0].Proxy.RetryingRules = map[int]int{10: 7, 20: 3} }},
 	{"proxy_passwords", diagnostics.Warning, "n1's proxy", "mysql-monitor_password", "", func(f *Facts) { f.Nodes[0].Proxy.DefaultPasswords = []string{"mysql-monitor_password"} }},
-	{"proxy_pinned_sessions", diagnostics.Hint, "n1's proxy", "user app keep their connection", "", func(f *Facts) {
-		f.Nodes[0].Proxy.Pinned = []diagnostics.PinnedSessions{{User: "app", Hostgroup: 10, Count: 1, MayGain: true}}
+	{"proxy_pinned_sessions", diagnostics.Hint, "n1's proxy", "user app that keep their connection", "", func(f *Facts) {
+		f.Nodes[0].Proxy.StateUse = map[string]diagnostics.StateUse{"app": {CanPin: true}}
 	}},
 	{"proxy_stateless_users", diagnostics.Warning, "n1's proxy", "names ap, which is not", "", func(f *Facts) {
 		f.Nodes[0].Proxy.StatelessUsers = []string{"ap"}

@@ -255,8 +255,8 @@ type Proxy struct {
 	RuleUsers map[int][]string `json:"rule_users,omitempty"`
 	// UsesInsertIDs is true if a statement has used LAST_INSERT_ID() or a similar word.
 	UsesInsertIDs bool `json:"uses_insert_ids,omitempty"`
-	// Pinned are the sessions that keep their connection at this moment.
-	Pinned []diagnostics.PinnedSessions `json:"pinned,omitempty"`
+	// StateUse is what Remora's query rules have counted, by user.
+	StateUse map[string]diagnostics.StateUse `json:"state_use,omitempty"`
 	// StatelessUsers is the key proxysql.stateless_users. WhyInsertsStay is why their sessions keep
 	// their connection after an INSERT nevertheless.
 	StatelessUsers []string `json:"stateless_users,omitempty"`

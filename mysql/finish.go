@@ -141,7 +141,7 @@ func (a *actor) working(ctx context.Context) ([]process, error) {
 	open := withTransaction(res)
 	sessions, err := a.sessions(ctx)
 	for i := range sessions {
-		sessions[i].open = open[sessions[i].id]
+		sessions[i].open = open == nil || open[sessions[i].id] // nil: unknown
 	}
 	return sessions, err
 }

@@ -88,7 +88,7 @@ func New(cfg Config, log *slog.Logger, onBreak func()) *Admin {
 		id: rand.Text()[:12], arrived: make(chan struct{}, 1), warned: map[string]string{}, refused: map[refusal]bool{},
 		temporary:    temporaryChanges{switching: map[string]bool{}},
 		lastReadings: map[string]lastReading{}, readAt: map[string]time.Time{},
-		setUpWriters: map[int]bool{}}
+		setUpWriters: map[int]bool{}, stateUse: map[string]diagnostics.StateUse{}}
 	a.token <- struct{}{}
 	return a
 }

@@ -23,7 +23,7 @@ func behindReads(t *testing.T, b *bench, s *lab.Server) (r topology.Route, ids [
 	b.apply(t, r)
 	b.status(t, r)
 	must(t, s.Exec(within(t), "CREATE TABLE IF NOT EXISTS lab.orders (id INT AUTO_INCREMENT PRIMARY KEY)"))
-	for _, first := range []string{"INSERT INTO lab.orders () VALUES ()", "SELECT GET_LOCK(UUID(), 0)"} {
+	for _, first := range []string{"INSERT INTO lab.orders () VALUES ()", "SELECT GET_LOCK(CONCAT(RAND()), 0)"} {
 		c := openClient(t, b)
 		c.exec(t, first)
 		var id uint64

@@ -27,7 +27,6 @@ func (a *Admin) Examine(ctx context.Context) doctor.Proxy {
 			return doctor.Proxy{Error: topology.ErrorText(err)}
 		}
 	}
-	p.Pinned, _ = a.pinnedSessions(ctx, nil) // they only give a hint
 	return p
 }
 

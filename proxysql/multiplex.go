@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -151,7 +152,7 @@ func (a *Admin) examineStateless(ctx context.Context, p *doctor.Proxy) (err erro
 	for _, use := range a.stateUse {
 		p.UsesInsertIDs = p.UsesInsertIDs || (use.IsSeen && !a.temporary.areInsertsReleased)
 	}
-	p.StatelessUsers = a.rules().StatelessUsers
+	p.StatelessUsers, p.StateUse = a.rules().StatelessUsers, maps.Clone(a.stateUse)
 	if len(p.StatelessUsers) > 0 && a.isManaged() {
 		p.WhyInsertsStay, err = a.whyInsertsStay(ctx)
 	}

@@ -1,8 +1,10 @@
 package proxysql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -21,10 +23,12 @@ import (
 const (
 	variablesPattern = "^(/[*][^@]*[*]/ ?)?SELECT [^@]*@@([^@]+@@){0,50}[^@]*$"
 	statelessComment = "remora: this user is declared stateless, so reading a system variable reserves no connection"
-	// countComment marks the rules that only count. The digests have the same information, but an
+	// Two rules for each user only count. The digests have the same information, but an
 	// application controls the size of that table.
 	countComment = "remora: counts the statements of this user that are not stateless"
-	// mostCounted limits these rules, because each statement passes all of them.
+	pinComment   = "remora: counts the statements of this user that can reserve a connection"
+	pinPattern   = "(INSERT|REPLACE) |@@"
+	// mostCounted limits the users with these rules, because each statement passes all of them.
 	mostCounted = 100
 	// checkRule is how often Remora checks its rules.
 	checkRule = time.Minute
@@ -40,7 +44,7 @@ const (
 
 // The SQL conditions for Remora's rules without the guard, and with it.
 var (
-	isPermanentRule = "(comment IN (" + literals([]string{statelessComment, countComment}) + ") OR " + isEarlierRule + ")"
+	isPermanentRule = "(comment IN (" + literals([]string{statelessComment, countComment, pinComment}) + ") OR " + isEarlierRule + ")"
 	isOwnRule       = "(" + isPermanentRule + " OR " + isGuard + ")"
 )
 
@@ -57,8 +61,8 @@ func (a *Admin) isManaged() bool { return a.cfg.Rules != nil && a.tables["remora
 // describeRules says what keepRules would add.
 func (a *Admin) describeRules() (list []string) {
 	if a.rules().CountsStatements {
-		list = append(list, "add a query rule for each user that counts the statements with LAST_INSERT_ID(), "+
-			"ROW_COUNT() or a similar word; it changes no statement, route or connection")
+		list = append(list, "add two query rules for each user that only count statements, for the advice about "+
+			"proxysql.stateless_users; they change no statement, route or connection")
 	}
 	if users := a.rules().StatelessUsers; len(users) > 0 {
 		list = append(list, fmt.Sprintf("add a query rule for %s (proxysql.stateless_users): after `SELECT @@…`, the next "+
@@ -125,7 +129,8 @@ func (a *Admin) wantedRules(ctx context.Context, choices Rules) (wanted []ownRul
 	}
 	users, err := a.readUserNames(ctx)
 	for _, user := range users[:min(len(users), mostCounted)] {
-		wanted = append(wanted, ownRule{comment: countComment, user: user, digest: diagnostics.StateWords})
+		wanted = append(wanted, ownRule{comment: countComment, user: user, digest: diagnostics.StateWords},
+			ownRule{comment: pinComment, user: user, digest: pinPattern})
 	}
 	return wanted, err
 }
@@ -136,28 +141,24 @@ func (a *Admin) readUserNames(ctx context.Context) ([]string, error) {
 	return xslices.Map(rows, func(r []string) string { return r[0] }), err
 }
 
-// readStateUse updates stateUse. A rule behind one of a person counts nothing for certain.
+// readStateUse updates stateUse. A rule behind one of a person may miss statements.
 func (a *Admin) readStateUse(ctx context.Context) error {
-	rows, err := a.query(ctx, 2, statement{"read the hits of query rules", fmt.Sprintf(
-		"SELECT username, COALESCE(hits, 0) FROM runtime_mysql_query_rules r LEFT JOIN stats_mysql_query_rules USING (rule_id) "+
-			"WHERE comment = %s AND NOT EXISTS (SELECT 1 FROM runtime_mysql_query_rules WHERE rule_id < r.rule_id AND %s IS NOT 1)",
-		literal(countComment), isOwnRule)})
+	rows, err := a.query(ctx, 3, statement{"read the hits of query rules", fmt.Sprintf(
+		"SELECT username, comment, COALESCE(hits, 0) FROM runtime_mysql_query_rules LEFT JOIN stats_mysql_query_rules "+
+			"USING (rule_id) WHERE comment IN (%s) AND rule_id < "+
+			"(SELECT COALESCE(MIN(rule_id), 0) FROM runtime_mysql_query_rules WHERE %s IS NOT 1)",
+		literals([]string{countComment, pinComment}), isOwnRule)})
 	if err != nil {
 		return err
 	}
-	before := a.stateUse
-	a.stateUse = map[string]diagnostics.StateUse{}
-	for user, use := range before {
-		if use.IsSeen {
-			a.stateUse[user] = use
-		}
-	}
+	maps.DeleteFunc(a.stateUse, func(user string, use diagnostics.StateUse) bool {
+		return !use.IsSeen && !slices.ContainsFunc(rows, func(r []string) bool { return r[0] == user })
+	})
 	for _, r := range rows {
-		use := before[r[0]]
-		if use.CountedSince.IsZero() {
-			use.CountedSince = time.Now()
-		}
-		use.IsSeen = use.IsSeen || r[1] != "0"
+		use, hasHits := a.stateUse[r[0]], r[2] != "0"
+		use.CountedSince = cmp.Or(use.CountedSince, time.Now())
+		use.IsSeen = use.IsSeen || (hasHits && r[1] == countComment)
+		use.CanPin = use.CanPin || (hasHits && r[1] == pinComment)
 		a.stateUse[r[0]] = use
 	}
 	return nil

@@ -217,7 +217,7 @@ func TestRoutesFencesAndTheDoctorReadNoTableOfTheClients(t *testing.T) {
 			t.Error("a transaction on a fenced writer lives")
 		}
 		b.admin.Close()
-		for _, name := range []string{"digest_text", "query_digest", "stats_mysql_errors", "processlist", "memory_metrics"} {
+		for _, name := range []string{"digest_text", "stats_mysql_query_digest", "stats_mysql_errors", "processlist", "memory_metrics"} {
 			if strings.Contains(sent.String(), name) {
 				t.Errorf("Remora has read %s", name)
 			}
@@ -231,14 +231,20 @@ func TestASlowProcessListIsNotReadAgainAndIsNoHang(t *testing.T) {
 		b.apply(t, r)
 		b.admin.cfg.Timeout = 200 * time.Millisecond
 		must(t, b.Freeze())
-		_, err := b.admin.PinnedSessions(within(t))
-		wantErr(t, err, ErrUnreachable)
-		_, err = b.admin.Status(expired(t), r, tens)
+		list := func() error {
+			end, err := b.admin.begin(within(t))
+			must(t, err)
+			defer end()
+			_, err = b.admin.listConnections(within(t), anyHostgroup)
+			return err
+		}
+		wantErr(t, list(), ErrUnreachable)
+		_, err := b.admin.Status(expired(t), r, tens)
 		wantErr(t, err, ErrBusy)
 		must(t, b.Thaw())
 		b.admin.Close()
 		b.admin.cfg.Timeout = testLimit
-		if _, err := b.admin.PinnedSessions(within(t)); err == nil || errors.Is(err, ErrUnreachable) {
+		if err := list(); err == nil || errors.Is(err, ErrUnreachable) {
 			t.Errorf("the second reading: %v", err)
 		}
 	})

@@ -28,6 +28,8 @@ type StateUse struct {
 	CountedSince time.Time `json:"counted_since,omitzero"`
 	// IsSeen is true if a statement has used LAST_INSERT_ID(), ROW_COUNT() or a similar word.
 	IsSeen bool `json:"is_seen,omitempty"`
+	// CanPin is true if a statement has read a system variable or inserted a row.
+	CanPin bool `json:"can_pin,omitempty"`
 }
 
 // StoredPrograms is what the triggers, routines and views of a primary contain.
@@ -45,8 +47,8 @@ func StatelessAdvice(list []PinnedSessions, programs StoredPrograms, now time.Ti
 	users := slices.Compact(slices.Sorted(slices.Values(xslices.Map(gaining, func(s PinnedSessions) string { return s.User }))))
 	return xslices.Map(users, func(user string) string {
 		sessions := xslices.Filter(list, func(s PinnedSessions) bool { return s.User == user })
-		return fmt.Sprintf("the sessions of user %s keep their connection, so a switchover disconnects them; %s",
-			user, stateEvidence(sessions, programs, now))
+		return fmt.Sprintf("a switchover disconnects the sessions of user %s that keep their connection after a variable or an "+
+			"INSERT; %s", user, stateEvidence(sessions, programs, now))
 	})
 }
 

@@ -79,8 +79,12 @@ func (mariadb) OpenTransactions() (query string, sessions func(sqltext.Result) m
 	}
 }
 
-// monitored returns the sessions with an open transaction in the text of the InnoDB monitor.
+// monitored returns the sessions with an open transaction in the text of the InnoDB monitor. It
+// returns nil if the server has cut that text.
 func monitored(text string) map[uint64]bool {
+	if strings.Contains(text, "... truncated...\n") {
+		return nil
+	}
 	open, active := map[uint64]bool{}, false
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "---TRANSACTION ") {
