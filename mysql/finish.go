@@ -51,7 +51,7 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
 		working = still
 		poll := finishPoll
-		if pinned.endIdle(ctx, sessions) {
+		if pinned.endIdle(ctx, sessions, len(working) > 0) {
 			poll = pinnedPoll
 		} else if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
 			return nil

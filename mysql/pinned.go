@@ -17,7 +17,8 @@ import (
 // takes a new one. A statement can arrive just before the KILL. A global read lock keeps it from
 // committing, so its error is safe to retry.
 const (
-	// pinnedMost limits the time for that. A session that was never idle then gets an error.
+	// pinnedMost limits the time for that, after the open transactions. A session that was never
+	// idle then gets an error.
 	pinnedMost = 300 * time.Millisecond
 	pinnedPoll = time.Millisecond
 	// A session is ended soon after it has become idle, when its next use is probably farthest away,
@@ -35,7 +36,7 @@ const (
 type pinnedSessions struct {
 	a      *actor
 	ids    []uint64
-	began  time.Time
+	began  time.Time        // the start, or the last reading with an awaited transaction
 	locker *session.Session // nil before the first lock
 }
 
@@ -68,7 +69,10 @@ func (s *pinnedSessions) isDue(p process) bool {
 }
 
 // endIdle ends the sessions that are due, and reports whether it should be called again.
-func (s *pinnedSessions) endIdle(ctx context.Context, sessions []process) bool {
+func (s *pinnedSessions) endIdle(ctx context.Context, sessions []process, awaitsTransactions bool) bool {
+	if awaitsTransactions {
+		s.began = time.Now()
+	}
 	left := s.among(sessions)
 	isInUse := func(p process) bool { return p.age < restForGood }
 	if !slices.ContainsFunc(left, isInUse) || time.Since(s.began) > pinnedMost {

@@ -30,7 +30,8 @@ type client struct {
 	name string
 	// state is what the session holds that no proxy can move; empty: none, and it should see no
 	// error.
-	state string
+	state         string
+	readsInsertID bool // in a later statement
 	// run writes until ctx ends, and reports each write.
 	run func(ctx context.Context, at target, tell func(write)) error
 }
@@ -69,7 +70,7 @@ func clients() []client {
 			at.options = "?tls=skip-verify"
 			return pooled(transaction)(ctx, at, tell)
 		}},
-		{name: "Go LAST_INSERT_ID()", run: pooled(onOneSession(insertID))},
+		{name: "Go LAST_INSERT_ID()", readsInsertID: true, run: pooled(onOneSession(insertID))},
 		{name: "Go session variables", run: pooled(onOneSession(sessionVariable))},
 		{name: "Go reads from replicas", run: pooled(splitReads)},
 		{name: "Go transactions that rest after BEGIN", run: pooled(lateStatement)},

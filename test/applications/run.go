@@ -20,6 +20,8 @@ type Options struct {
 	Kills       int // of the primary, after them
 	// Only names the clients that take part; empty: all that are installed.
 	Only []string
+	// IsStateless is true if the user is declared stateless. Clients that are not take no part.
+	IsStateless bool
 }
 
 // Row is what one kind of client saw.
@@ -213,7 +215,7 @@ func allWrite(ctx context.Context, tallies []*tally) error {
 }
 
 func chosen(opts Options) []client {
-	list := clients()
+	list := slices.DeleteFunc(clients(), func(c client) bool { return opts.IsStateless && c.readsInsertID })
 	if len(opts.Only) == 0 {
 		return list
 	}

@@ -149,7 +149,7 @@ func playClients(ctx context.Context, r *Run, opts applications.Options) error {
 		return err
 	}
 	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		f, err := fleet.Start(ctx, l, fleet.Options{Policy: "anti_flap: 0s",
+		f, err := fleet.Start(ctx, l, fleet.Options{Policy: "anti_flap: 0s", IsStateless: opts.IsStateless,
 			Topology: servers})
 		if err != nil {
 			return err

@@ -79,7 +79,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	defer cancel()
 	began := time.Now()
 	d.fleet, err = fleet.Start(bounded, l, fleet.Options{
-		Topology: servers(), StandIn: d.standIn, Policy: "anti_flap: 0s",
+		Topology: servers(), StandIn: d.standIn, Policy: "anti_flap: 0s", IsStateless: true,
 		// Browsers then need no token and show no warning about the certificate.
 		Unencrypted: true,
 		HAProxy:     noConsul == nil,
@@ -93,6 +93,8 @@ func (d *demo) run(ctx context.Context) (err error) {
 	}
 	d.out.say("Started in %s: %s; proxies: %s.", time.Since(began).Round(time.Millisecond), flavor,
 		describe(d.fleet.ProxyKind()))
+	d.out.say("The demo declares its user %s in proxysql.stateless_users, so a switchover disconnects none of its sessions.",
+		lab.AppUser.Name)
 	d.out.fleet(d.fleet)
 
 	d.load, err = l.Load(bounded,

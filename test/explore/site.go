@@ -390,7 +390,7 @@ raft: {%s}
 lease: {file: %q, %s}
 secret: {file: %q}
 mysql: {user: remora, password: {file: %q}, replication_user: repl, replication_password: {file: %q}, %s}
-proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms, %s}
+proxysql: {admin: %q, user: admin, password: {file: %q}, drain_time: 100ms, stateless_users: [app], %s}
 commands: {clone: "%s clone {donor} {server}", restart: "%s restart {server}"}
 clusters:
   main:

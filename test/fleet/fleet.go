@@ -40,6 +40,8 @@ type Options struct {
 	// Policy is YAML that is put under the cluster's `policy:`, such as
 	// "anti_flap: 0s". Semi-sync topologies get durability: semi_sync by itself, others async.
 	Policy string
+	// IsStateless declares the user of the application in proxysql.stateless_users.
+	IsStateless bool
 	// UsesDefaults writes no durability, and leaves it to Remora's checks whether the cluster is
 	// managed. Start does not wait for that.
 	UsesDefaults bool
@@ -424,7 +426,7 @@ proxysql:
   admin: %q
   user: %s
   password: {env: REMORA_PROXYSQL_PASSWORD}
-  timeout: %s
+  timeout: %s%s
 %s
 log: {level: %s}
 %s%s%sclusters:
@@ -434,7 +436,8 @@ log: {level: %s}
     policy:
       %s
 %s`, i+1, dataDir, members, lab.RemoraUser.Name, lab.ReplUser.Name, f.keys, tls, f.Proxies[i].AdminAddr, lab.AdminUser.Name,
-		f.proxyTimeout(), f.leaseConfig(f.LeaseFile(i)), logLevel(), f.outside(i),
+		f.proxyTimeout(), phrase.When(opts.IsStateless, "\n  stateless_users: [%s]", lab.AppUser.Name),
+		f.leaseConfig(f.LeaseFile(i)), logLevel(), f.outside(i),
 		f.access(), opts.Config+mode, Cluster, f.DB.Servers[0].Addr, WriterHostgroup, ReaderHostgroup,
 		phrase.When(opts.RemovesConflicts, ", remove_conflicts: true"), upstream, policy,
 		f.second())

@@ -92,6 +92,7 @@ func longTestFlags(o *bench.Options) {
 	flag.StringVar(&s.Policy, "policy", "", "watch, rack: YAML of the policy")
 	flag.StringVar(&s.Binary, "binary", "", "watch, rack: the remora program; built when empty")
 	flag.IntVar(&o.Applications.Kills, "kills", 5, "applications: killed primaries")
+	flag.BoolVar(&o.Applications.IsStateless, "stateless", false, "applications: declare the user stateless")
 	flag.DurationVar(&o.Wait, "wait", 0, "applications: how long a switchover waits for long transactions")
 	flag.StringVar(&o.Orchestrator, "orchestrator", "", "the orchestrator `program` for comparisons")
 	flag.Func("only", "applications: clients whose names contain one of these `words`", func(list string) error {
