@@ -3932,15 +3932,29 @@ export interface components {
             client: string;
             /** @description Hostgroup is the hostgroup of their connections. */
             hostgroup: number;
+            /** @description Server is the server of their connections. */
+            server?: string;
             /**
-             * @description Reason is the reason. It is empty if the sessions keep their connection only for a short time:
-             *     in a transaction, or after an insert with a new ID.
+             * @description Reason is the reason. It is empty if the sessions keep their connection only for a short time,
+             *     as in a transaction.
              */
             reason?: string;
             /** @description Count is the number of sessions. */
             count: number;
             /** @description HasLock is true if the sessions hold an advisory lock (GET_LOCK). */
             has_lock?: boolean;
+            /**
+             * @description IsHidden is true for connections that ProxySQL's process list does not show. Their account, their
+             *     client and their locks are unknown.
+             */
+            is_hidden?: boolean;
+            /**
+             * @description MayGain is true if the sessions might change servers once their account is in
+             *     proxysql.stateless_users.
+             */
+            may_gain?: boolean;
+            /** @description State is what Remora has counted for the account. Only a proxy sets it, for the leader. */
+            state?: components["schemas"]["DoctorStateUse"];
         };
         /** @description Report is the result of all checks. */
         DoctorReport: {
@@ -3963,6 +3977,18 @@ export interface components {
             /** @description Paused are the clusters in which Remora starts no failover, because somebody paused them. */
             paused?: string[];
             findings: components["schemas"]["DoctorFinding"][] | null;
+        };
+        /** @description StateUse is what a query rule has counted for one user in one proxy. */
+        DoctorStateUse: {
+            /**
+             * Format: date-time
+             * @description CountedSince is when Remora began to count. It is omitted if Remora does not count for the user.
+             */
+            counted_since?: string;
+            /** @description IsSeen is true if a statement has used LAST_INSERT_ID(), ROW_COUNT() or a similar word. */
+            is_seen?: boolean;
+            /** @description CanPin is true if a statement has read a system variable or inserted a row. */
+            can_pin?: boolean;
         };
         /** @description Doubt is a sign that the tables of a server do not contain all that its GTIDs claim. */
         Doubt: {
@@ -5782,6 +5808,11 @@ export interface components {
              */
             disconnects?: components["schemas"]["DoctorPinnedSessions"][];
             /**
+             * @description Stateless has a sentence for each user whose sessions might pass without a disconnect if it were
+             *     in proxysql.stateless_users. Only a dry run sets this field.
+             */
+            stateless?: string[];
+            /**
              * @description DirectUsers are the users that are connected to the primary, but are not among ProxySQL's users
              *     for this cluster. A switchover ends their sessions. Only a dry run sets this field.
              */
@@ -6436,8 +6467,8 @@ export interface components {
             /** @description TLSAccounts are those users who can log in only with TLS. */
             tls_accounts?: string[];
             /**
-             * @description HasDirectClients reports whether a writable MySQL server has sessions of applications from hosts
-             *     without a voter. Nil: it was never read.
+             * @description HasDirectClients reports whether a writable MySQL server has sessions of applications that do
+             *     not come from the proxy of a voter. Nil: it is unknown.
              */
             has_direct_clients?: boolean;
             /**
@@ -6470,6 +6501,11 @@ export interface components {
             has_read_logs?: boolean;
             /** @description Privileged are the sessions on a primary that read_only would not stop. */
             privileged?: components["schemas"]["PrivilegedSession"][];
+            /**
+             * @description HasOldSessions is true if this test could not read those sessions, so Privileged is from an
+             *     earlier one.
+             */
+            has_old_sessions?: boolean;
         };
         /** @description Session describes the user who is logged in. */
         Session: {
@@ -7003,6 +7039,8 @@ export interface components {
             host: string;
             /** @description Port is the TCP port on the side of the proxy. */
             port: number;
+            /** @description ID is the ID in the server's process list. It is omitted if the proxy does not show it. */
+            id?: number;
         };
         /** @description Coordinates are a position in the binary log of a server: a file and an offset in bytes. */
         TopologyCoordinates: {
@@ -8153,6 +8191,7 @@ export type DoctorFinding = components['schemas']['DoctorFinding'];
 export type DoctorFix = components['schemas']['DoctorFix'];
 export type DoctorPinnedSessions = components['schemas']['DoctorPinnedSessions'];
 export type DoctorReport = components['schemas']['DoctorReport'];
+export type DoctorStateUse = components['schemas']['DoctorStateUse'];
 export type Doubt = components['schemas']['Doubt'];
 export type Doubts = components['schemas']['Doubts'];
 export type Downtime = components['schemas']['Downtime'];
