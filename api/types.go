@@ -241,7 +241,7 @@ type RecoveryReply struct {
 	// disconnect. Transactions are the sessions with a transaction that is at least one second old.
 	Disconnects []diagnostics.PinnedSessions `json:"disconnects,omitempty"`
 	// Stateless has a sentence for each user whose sessions might pass without a disconnect if it were
-	// in proxysql.stateless_users. Only a dry run sets this field.
+	// in proxysql.stateless_users, and one for what that requires. Only a dry run sets this field.
 	Stateless []string `json:"stateless,omitempty"`
 	// DirectUsers are the users that are connected to the primary, but are not among ProxySQL's users
 	// for this cluster. A switchover ends their sessions. Only a dry run sets this field.

@@ -307,7 +307,9 @@ func viewDiscovery(p *page, c *setup.Cluster) {
 	for _, text := range c.Warnings {
 		p.say(0, warn, "Warning: %s.", text)
 	}
-	viewStateless(p, 0, c.StatelessAdvice())
+	for _, text := range c.StatelessAdvice() {
+		p.say(0, plain, "%s", phrase.Sentence(text))
+	}
 	p.gap()
 }
 

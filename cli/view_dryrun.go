@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -138,7 +137,9 @@ func viewClients(p *page, r *api.RecoveryReply) {
 		}
 		p.say(2, warn, "%s will be disconnected: %s.", phrase.Count(n, "session"), strings.Join(names, ", "))
 	}
-	viewStateless(p, 2, r.Stateless)
+	for _, text := range r.Stateless {
+		p.say(2, plain, "%s", phrase.Sentence(text))
+	}
 	if len(r.DirectUsers) > 0 {
 		p.say(2, plain, "These users are connected directly to the current primary, where they can no longer write: %s.",
 			phrase.List(r.DirectUsers))
@@ -148,16 +149,6 @@ func viewClients(p *page, r *api.RecoveryReply) {
 			"`--wait-for-transactions 1m`.", phrase.Count(len(r.Transactions), "long transaction"),
 			strings.Join(r.Transactions[:min(len(r.Transactions), sessionsShown)], ", ")+
 				phrase.When(len(r.Transactions) > sessionsShown, ", %d more", len(r.Transactions)-sessionsShown))
-	}
-}
-
-// viewStateless shows the result of [diagnostics.StatelessAdvice], and what the declaration requires.
-func viewStateless(p *page, indent int, advice []string) {
-	for _, sentence := range advice[:min(len(advice), sessionsShown)] {
-		p.say(indent, plain, "%s.", phrase.Capitalize(sentence))
-	}
-	if len(advice) > 0 {
-		p.say(indent, plain, "%s.", diagnostics.StatelessMeaning)
 	}
 }
 

@@ -33,7 +33,8 @@ func adviseStateless(f *Facts, found *hits) {
 			programs = w.Programs
 		}
 		for _, sentence := range diagnostics.StatelessAdvice(pinned, programs, f.TakenAt) {
-			found.at(c.Name, proxiesOf(nodes))(diagnostics.Hint, "", "%s", sentence)
+			found.at(c.Name, proxiesOf(nodes))(diagnostics.Hint, "Use a pool that tests connections. "+
+ diagnostics.StatelessMeaning+".", "%s", sentence)
 		}
 	}
 }
@@ -51,13 +52,14 @@ func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 		}
 	}
 	const stays = "a switchover disconnects the sessions of stateless users that insert rows, because "
+	const testConnections = "Use a pool that tests connections, or remove the cause."
 	if p.WhyInsertsStay != "" {
-		add(diagnostics.Hint, "", "", stays+"%s", p.WhyInsertsStay)
+		add(diagnostics.Hint, "", testConnections, stays+"%s", p.WhyInsertsStay)
 	}
 	for _, c := range f.Clusters {
 		if w := c.writer(); w != nil && w.Programs.Stateful > 0 && len(p.StatelessUsers) > 0 {
-			add(diagnostics.Hint, c.Name, "", stays+"a stored program or view on %s contains LAST_INSERT_ID(), ROW_COUNT() "+
-				"or a similar word", w.Addr)
+			add(diagnostics.Hint, c.Name, testConnections, stays+"a stored program or view on %s contains LAST_INSERT_ID(), "+
+				"ROW_COUNT() or a similar word", w.Addr)
 		}
 	}
 }

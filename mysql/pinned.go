@@ -91,7 +91,8 @@ func (s *pinnedSessions) endIdle(ctx context.Context, sessions []process, awaits
 func (s *pinnedSessions) endUnderLock(ctx context.Context) (err error) {
 	lock := "FLUSH TABLES WITH READ LOCK"
 	if s.locker == nil {
-		if s.locker, err = s.a.open(ctx, nil); err != nil {
+		s.locker, err = s.a.open(ctx, nil)
+		if err != nil {
 			return err
 		}
 		lock = readLockSession + ";" + lock

@@ -42,7 +42,8 @@ func (b *bench) insertSettings(t *testing.T) string {
 		parts = append(parts, table(t, b.Proxy, fmt.Sprintf(
 			"SELECT variable_value FROM %sglobal_variables WHERE variable_name = '%s'", layer, insertDelay)))
 	}
-	return strings.Join(parts, " ") + ", guards: " + table(t, b.Proxy, "SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE "+isGuard)
+	guards := table(t, b.Proxy, "SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE "+isGuard)
+	return strings.Join(parts, " ") + ", guards: " + guards
 }
 
 // endGuardNow lets the time of the guard pass.

@@ -100,8 +100,9 @@ func (a *Admin) removeRules(ctx context.Context, condition string) error {
 		}
 	}
 	remove := "DELETE FROM main.mysql_query_rules WHERE " + condition
-	if err := a.execAll(ctx, "remove query rules", slices.Concat(
-		[]string{"DELETE FROM disk.mysql_query_rules WHERE " + condition, remove}, before, []string{remove, loadRules}, after)...); err != nil {
+	statements := slices.Concat([]string{"DELETE FROM disk.mysql_query_rules WHERE " + condition, remove}, before,
+		[]string{remove, loadRules}, after)
+	if err := a.execAll(ctx, "remove query rules", statements...); err != nil {
 		return err
 	}
 	for _, table := range ruleTables {

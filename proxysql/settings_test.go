@@ -217,7 +217,7 @@ func TestRoutesFencesAndTheDoctorReadNoTableOfTheClients(t *testing.T) {
 			t.Error("a transaction on a fenced writer lives")
 		}
 		b.admin.Close()
-		for _, name := range []string{"digest_text", "stats_mysql_query_digest", "stats_mysql_errors", "processlist", "memory_metrics"} {
+		for _, name := range []string{"digest_text", "mysql_query_digest", "stats_mysql_errors", "processlist", "memory_metrics"} {
 			if strings.Contains(sent.String(), name) {
 				t.Errorf("Remora has read %s", name)
 			}

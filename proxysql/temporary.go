@@ -89,7 +89,8 @@ func (a *Admin) setTemporarily(ctx context.Context, values map[string]string) er
 
 // loadValues sets variables in memory and at runtime.
 func (a *Admin) loadValues(ctx context.Context, values map[string]string) error {
-	return a.execAll(ctx, "set variables", append(setVariables(values), loadOnly("MYSQL", slices.Sorted(maps.Keys(values))...)...)...)
+	load := loadOnly("MYSQL", slices.Sorted(maps.Keys(values))...)
+	return a.execAll(ctx, "set variables", append(setVariables(values), load...)...)
 }
 
 // restoreVariables ends the temporary change of all variables but some. It can be interrupted.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // StateWords is a regular expression for the words with which a statement reads what an earlier one
@@ -43,13 +42,19 @@ type StoredPrograms struct {
 // StatelessAdvice has a sentence for each user whose sessions could change servers after a
 // declaration, with what Remora has seen of it. It suggests the declaration only with evidence.
 func StatelessAdvice(list []PinnedSessions, programs StoredPrograms, now time.Time) []string {
-	gaining := xslices.Filter(list, func(s PinnedSessions) bool { return s.MayGain })
-	users := slices.Compact(slices.Sorted(slices.Values(xslices.Map(gaining, func(s PinnedSessions) string { return s.User }))))
-	return xslices.Map(users, func(user string) string {
-		sessions := xslices.Filter(list, func(s PinnedSessions) bool { return s.User == user })
-		return fmt.Sprintf("a switchover disconnects the sessions of user %s that keep their connection after a variable or an "+
-			"INSERT; %s", user, stateEvidence(sessions, programs, now))
-	})
+	var users, advice []string
+	for _, s := range list {
+		if s.MayGain && !slices.Contains(users, s.User) {
+			users = append(users, s.User)
+		}
+	}
+	slices.Sort(users)
+	for _, user := range users {
+		sessions := slices.DeleteFunc(slices.Clone(list), func(s PinnedSessions) bool { return s.User != user })
+		advice = append(advice, fmt.Sprintf("a switchover disconnects the sessions of user %s that keep their connection "+
+			"after a variable or an INSERT; %s", user, stateEvidence(sessions, programs, now)))
+	}
+	return advice
 }
 
 func stateEvidence(sessions []PinnedSessions, programs StoredPrograms, now time.Time) string {

@@ -117,7 +117,8 @@ func (c *Cluster) StatelessAdvice() []string {
 		advice = []string{"a switchover disconnects the sessions that have read a system variable or inserted a row, " +
 			"unless their user is declared stateless; Remora has found none now"}
 	}
-	return append(advice, "Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")
+	return append(advice, diagnostics.StatelessMeaning,
+"Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")
 }
 
 // Close removes a temporary file.

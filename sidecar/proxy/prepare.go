@@ -95,7 +95,8 @@ func (p *Local) Prepare(ctx context.Context, cluster string, keepsInserts bool) 
 	defer func() { p.Preparing.setSessions(cluster, seen) }()
 	if !keepsInserts {
 		p.Preparing.extend(cluster, PreparationTimeout)
-		if seen.areInsertsReleased, err = p.Admin.AllowSessionMoves(ctx, cluster, true); err != nil {
+		seen.areInsertsReleased, err = p.Admin.AllowSessionMoves(ctx, cluster, true)
+		if err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package reporting
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -47,6 +48,9 @@ func TestAnAgentCannotForgeOrDamageAnOverride(t *testing.T) {
 func TestTheLeaderKeepsFewConnectionsOfAnAgent(t *testing.T) {
 	longest := topology.Connection{User: strings.Repeat("u", 128), Host: strings.Repeat("f", 45), Port: 65535}
 	p := topology.Proxy{Mode: topology.Paused, Attached: slices.Repeat([]topology.Connection{longest}, 100_000)}
+	for n := range p.Attached {
+		p.Attached[n].User = fmt.Sprintf("%0128d", n)
+	}
 	got := reportOfAgent(peer.Report{Proxies: map[string]topology.Proxy{"main": p}}).Proxies["main"]
 	if got.Error != "" || len(got.Attached) != maxAgentAttached || cap(got.Attached) > 2*maxAgentAttached {
 		t.Errorf("%d connections, memory for %d, error %q", len(got.Attached), cap(got.Attached), got.Error)

@@ -71,7 +71,8 @@ var rules = []rule{
 
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
-	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology"},
+	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology " +
+"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
 	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis failover/explain/condition"},
@@ -313,7 +314,7 @@ var rules = []rule{
 		pkg: "cli/setup",
 		imports: "internal/textfile failover/model failover/model/phrase failover/model/topology httpapi/access proxysql " +
 			"failover/model/gtid failover/model/policy mysql/accounts mysql/dialect mysql/login mysql/probe mysql/session " +
-			"sidecar/config gopkg.in/yaml.v3",
+			"api/diagnostics sidecar/config gopkg.in/yaml.v3",
 	},
 	{
 		pkg: "cli",
@@ -398,7 +399,7 @@ var rules = []rule{
 	{
 		pkg: "test/world",
 		imports: model + "api raft/consensus internal/hooks raft/ledger httpapi/peer proxysql sidecar " +
-			"mysql sidecar/agent sidecar/config sidecar/external test/judge " +
+			"api/diagnostics mysql sidecar/agent sidecar/config sidecar/external test/judge " +
 			"sidecar/leader sidecar/lease sidecar/monitor sidecar/proxy " +
 			"github.com/anishathalye/porcupine github.com/hashicorp/raft",
 	},

@@ -221,6 +221,7 @@ function Plan({
               <p key={message}>{prose(`${message}. Effect: ${effect}`)}</p>
             )),
           ],
+          ['Stateless users', reply.stateless?.map((text) => <p key={text}>{prose(text)}</p>)],
           ['Warnings', reply.warnings?.map((text) => <p key={text}>{prose(text)}</p>)],
           ['Expected loss', decision.loss?.map((text) => <p key={text}>{prose(text)}</p>)],
           [

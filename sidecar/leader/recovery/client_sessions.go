@@ -72,7 +72,8 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients 
 	}
 	if slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain }) {
 		pinned = append(pinned, xslices.Filter(slices.Concat(lists...), diagnostics.PinnedSessions.IsEvidence)...)
-		c.Stateless = diagnostics.StatelessAdvice(pinned, p.storedPrograms(ctx, primary), time.Now())
+		c.Stateless = append(diagnostics.StatelessAdvice(pinned, p.storedPrograms(ctx, primary), time.Now()),
+			diagnostics.StatelessMeaning)
 	}
 	return c
 }
