@@ -165,7 +165,7 @@ func (s *adminSession) serve() {
 		}
 		switch p[0] {
 		case wire.ComPing, wire.ComInitDB: // neither waits for the mutex: an answer proves nothing
-			err = s.ok("", 0)
+			err = s.ok(0)
 		case wire.ComQuery:
 			err = s.query(string(p[1:]))
 		case wire.ComStmtPrepare:
@@ -198,11 +198,11 @@ func (s *adminSession) query(text string) error {
 	case result.columns != nil:
 		return s.conn.WriteText(result.columns, result.rows, wire.StatusAutocommit)
 	}
-	return s.ok(result.info, uint64(max(0, result.affected)))
+	return s.ok(uint64(max(0, result.affected)))
 }
 
-func (s *adminSession) ok(info string, affected uint64) error {
-	return s.conn.WriteOK(wire.OK{Status: wire.StatusAutocommit, Info: info, AffectedRows: affected})
+func (s *adminSession) ok(affected uint64) error {
+	return s.conn.WriteOK(wire.OK{Status: wire.StatusAutocommit, AffectedRows: affected})
 }
 
 // adminError converts an SQL error as the admin interface does: it uses the error number of a

@@ -2,6 +2,7 @@ package standin_test
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -109,12 +110,15 @@ var adminCases = []spec{
 		}
 		f.set("shun_on_failures", "5")
 	}},
-	{"SET is an UPDATE in memory, and an unknown one is OK", func(f *fixture) {
-		f.admin("SET mysql-shun_recovery_time_sec=3", "SET NAMES utf8mb4", "SET nonsense=1")
+	{"SET is an UPDATE in memory, and an unknown one is an error", func(f *fixture) {
+		f.admin("SET mysql-shun_recovery_time_sec=3", "SET NAMES utf8mb4")
 		defer f.set("shun_recovery_time_sec", "10")
 		const name = " WHERE variable_name='mysql-shun_recovery_time_sec'"
 		want(f.T, "memory", f.value("SELECT variable_value FROM global_variables"+name), "3")
 		want(f.T, "runtime", f.value("SELECT variable_value FROM runtime_global_variables"+name), "10")
+		f.skipEarlyRelease()
+		_, err := f.proxy.Admin().ExecContext(f.ctx, "SET nonsense=1")
+		wantCode(f.T, err, 1045)
 	}},
 	{"users show twice at runtime, as front end and as back end", func(f *fixture) {
 		want(f.T, "rows", f.value("SELECT GROUP_CONCAT(backend||frontend) FROM runtime_mysql_users WHERE username='app'"),
@@ -151,17 +155,25 @@ var adminCases = []spec{
 		f.admin("SHOW TABLES", "SHOW TABLES FROM stats", "SHOW DATABASES", "SHOW PROCESSLIST", "SHOW FULL PROCESSLIST",
 			"SHOW MYSQL STATUS")
 	}},
-	{"the count of affected rows is that of the last change by anyone", func(f *fixture) {
+	{"the count of affected rows is that of the statement", func(f *fixture) {
 		f.admin("INSERT INTO mysql_servers (hostname) VALUES ('x'), ('y')")
 		r, err := f.proxy.Admin().ExecContext(f.ctx, "UPDATE mysql_servers SET weight=2")
 		check(f.T, err)
 		n, err := r.RowsAffected()
 		check(f.T, err)
 		want(f.T, "affected rows of an UPDATE", n, 2)
+		f.skipEarlyRelease()
 		r, err = f.proxy.Admin().ExecContext(f.ctx, "CREATE TABLE IF NOT EXISTS mysql_servers (id INT)")
 		check(f.T, err)
 		n, err = r.RowsAffected()
 		check(f.T, err)
-		want(f.T, "affected rows of a statement that changes nothing", n, 2)
+		want(f.T, "affected rows of a statement that changes nothing", n, 0)
 	}},
+}
+
+// skipEarlyRelease ends a case on a ProxySQL before 3.0.8, which answers differently.
+func (f *fixture) skipEarlyRelease() {
+	if regexp.MustCompile(`^(2\.|3\.0\.[0-7]\b)`).MatchString(f.proxy.Kind()) {
+		f.Skip("the rest needs ProxySQL 3.0.8 or later")
+	}
 }

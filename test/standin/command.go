@@ -9,10 +9,9 @@ import (
 	"github.com/remora-ha/remora/test/standin/wire"
 )
 
-// result is a result set, or an OK with an optional message.
+// result is a result set, or an OK.
 type result struct {
 	answer
-	info string
 }
 
 var okResult = &result{}
@@ -43,9 +42,9 @@ func (s *adminSession) execute(ctx context.Context, text string) (*result, error
 	}
 	sql := s.rewrite(command, text)
 	if hasPrefixFold(command, "SET ") {
-		var r *result
-		if sql, r = a.assignment(ctx, command[len("SET "):]); r != nil {
-			return r, nil
+		var err error
+		if sql, err = a.assignment(ctx, command[len("SET "):]); err != nil {
+			return nil, err
 		}
 	}
 	if hasPrefixFold(command, "CHECKSUM ") {
@@ -104,14 +103,14 @@ func (a *admin) control(command string) (*result, error) {
 	return okResult, nil
 }
 
-// assignment turns SET into an update of the memory layer. It reports an unknown variable in an OK
-// packet.
-func (a *admin) assignment(ctx context.Context, text string) (string, *result) {
+// assignment turns SET into an update of the memory layer.
+func (a *admin) assignment(ctx context.Context, text string) (string, error) {
 	name, value, _ := strings.Cut(text, "=")
 	name = strings.TrimSpace(name)
 	found, err := a.store.query(ctx, "SELECT 1 FROM global_variables WHERE variable_name="+quote(name))
 	if err != nil || len(found.rows) == 0 {
-		return "", &result{info: fmt.Sprintf("ERROR: Unknown global variable: '%s'.", name)}
+		return "", &wire.Error{Code: 1045, State: "28000",
+			Message: fmt.Sprintf("ProxySQL Admin Error: ERROR: Unknown global variable: '%s'.", name)}
 	}
 	return fmt.Sprintf("UPDATE global_variables SET variable_value=%s WHERE variable_name=%s", value, quote(name)), nil
 }

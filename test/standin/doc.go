@@ -9,7 +9,10 @@
 // For clients, it holds statements while a hostgroup has no server, and returns error 9001 after
 // the time limit. OFFLINE_HARD drops sessions, while transactions survive OFFLINE_SOFT. It discards
 // a reply if the server has gone offline meanwhile. It also implements silent retries, multiplexing
-// and the conditions that disable it. Like ProxySQL 3.0.14, it computes mysql-server_capabilities.
+// and the conditions that disable it.
+//
+// It follows ProxySQL 3.0.14 where the tests show a difference: in mysql-server_capabilities, in
+// the count of affected rows, and in the error for an unknown variable.
 //
 // It does not implement ProxySQL's monitor (the tables are empty), cluster, query cache, mirroring,
 // TLS, compression or LOAD DATA LOCAL. Query rules support only matching, destination, retries and

@@ -113,10 +113,12 @@ func (s *store) exec(ctx context.Context, statement string) error {
 	return nil
 }
 
-// query runs the first statement of a text and ignores the rest, as sqlite3_prepare does. The
-// count of affected rows is that of the shared handle: a statement that changes nothing
-// reports the change before it.
+// query runs the first statement of a text and ignores the rest, as sqlite3_prepare does.
 func (s *store) query(ctx context.Context, text string) (*answer, error) {
+	var changesBefore int64
+	if err := s.conn.QueryRowContext(ctx, "SELECT total_changes()").Scan(&changesBefore); err != nil {
+		return nil, err
+	}
 	rows, err := s.conn.QueryContext(ctx, firstStatement(text))
 	if err != nil {
 		return nil, err
@@ -129,7 +131,7 @@ func (s *store) query(ctx context.Context, text string) (*answer, error) {
 		return a, nil
 	}
 	a.columns = nil
-	return a, s.conn.QueryRowContext(ctx, "SELECT changes()").Scan(&a.affected)
+	return a, s.conn.QueryRowContext(ctx, "SELECT total_changes() - ?", changesBefore).Scan(&a.affected)
 }
 
 func collect(rows *sql.Rows) (_ *answer, err error) {
