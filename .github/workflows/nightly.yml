@@ -36,7 +36,8 @@ jobs:
       fail-fast: false
       matrix:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
-        exclude: # MySQL 8.0 needs micromamba, which this image does not have
+        exclude: # MySQL 8.0 and 8.4 need micromamba, which this image does not have
+          - stage: answers-8.4
           - stage: adapters-8.0
           - stage: main-job-8.0
     container:

@@ -54,6 +54,7 @@ var (
 	adapters = []string{"./mysql", "./proxysql", "./mysql/binlog", "./mysql/client",
 		"./mysql/dialect", "./mysql/probe", "./failover/model/gtid"}
 	fleets     = []string{"./test/fleet"}
+	answers    = []string{"./test/answers"}
 	simulation = []string{"./test/world"}
 	model      = []string{"./test/model"}
 	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
@@ -65,7 +66,7 @@ var (
 
 // stagesOf returns the stages of a suite for the packages of the module; nil for an unknown suite.
 func stagesOf(suite string, packages []string, seed uint64) []stage {
-	listed := slices.Concat(adapters, fleets, simulation, model, integrations, labs)
+	listed := slices.Concat(adapters, fleets, answers, simulation, model, integrations, labs)
 	unit := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(listed, p) })
 	switch suite {
 	case quickSuite:
@@ -99,6 +100,13 @@ func mainJobStage(name string, server lab.Version) stage {
 		packages: fleets, flags: "-run " + mainJob}
 }
 
+// answersStage keeps the long timeouts also in the long tests, because its clients keep the
+// processors busy.
+func answersStage(name string, server lab.Version, seeds, flags string) stage {
+	return stage{name: name, about: "clients of " + seeds + " seeds get the same answers as without Remora; needs ProxySQL",
+		server: server, packages: answers, env: []string{"REMORA_LONG=", "REMORA_N=" + seeds}, flags: flags}
+}
+
 func chosenPackages(suite string, packages []string) stage {
 	s := stage{name: "packages", about: strings.Join(packages, " "), server: lab.Version(lab.DefaultFlavor()),
 		packages: packages}
@@ -118,6 +126,7 @@ func repeatableStages(unit []string) []stage {
 			packages: fleets, flags: "-parallel 2 -skip " + mainJob},
 		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
 			command: explore + "-reduce=false -repeatable -jobs 3 test/explore/scenarios/ci.txt"},
+		answersStage("answers", "mariadb", "24", "-parallel 3 -skip OnlyRead"),
 		adapterStage("adapters-mysql", "mysql"),
 		{name: "fleets-mysql", about: "the tests of whole fleets that depend on the flavor", server: "mysql",
 			packages: slices.Concat(fleets, labs), flags: "-p 1 -parallel 2"},
@@ -145,6 +154,7 @@ func longStages(unit []string, seed uint64) []stage {
 			env:   []string{fmt.Sprint("SIM_N=", n), "SIM_FLAVOR=" + flavor, fmt.Sprint("SIM_SEED=", seed)},
 			flags: "-run ^" + test + "$"}
 	}
+	seeds := cmp.Or(os.Getenv("REMORA_N"), "200")
 	fuzzTime, hostileTime := suite.Size("10s", "2m"), suite.Size("2m", "10m")
 	return []stage{
 		{name: "properties", about: "the unit tests with a random seed and ten times as many cases",
@@ -173,6 +183,8 @@ func longStages(unit []string, seed uint64) []stage {
 		{name: "current-haproxy", about: "the templates and a failover on the newest HAProxy of Debian", server: "mariadb",
 			command: "haproxy=$(scripts/haproxy experimental) && PATH=${haproxy%/*}:$PATH && " +
 				"go test -count 1 ./templates && go test -count 1 -run TestHAProxyFollowsAFailover ./test/fleet"},
+		answersStage("answers-mariadb", "mariadb", seeds, "-parallel 2"),
+		answersStage("answers-8.4", "mysql-8.4", seeds, "-parallel 2"),
 		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}
