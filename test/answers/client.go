@@ -142,7 +142,7 @@ func (c *client) play(ctx context.Context) (r round) {
 
 // take sends a step, and records its row or its wrong answer.
 func (c *client) take(ctx context.Context, st step, r *round) (err error) {
-	want := placeholder.ReplaceAllStringFunc(st.want, c.value)
+	want := c.fill(st.want)
 	got := want
 	switch st.action {
 	case executes:
@@ -175,17 +175,21 @@ func (c *client) take(ctx context.Context, st step, r *round) (err error) {
 
 var placeholder = regexp.MustCompile(`\{\w+\}`)
 
-func (c *client) value(name string) string { return c.values[name] }
+// fill replaces the placeholders of a text with their values.
+func (c *client) fill(template string) string {
+	return placeholder.ReplaceAllStringFunc(template, func(name string) string { return c.values[name] })
+}
 
-// statement returns the text of a step, or else its prepared statement with the arguments.
-func (c *client) statement(ctx context.Context, template string) (text string, stmt *sql.Stmt, args []any, err error) {
+// prepare prepares a statement once for each connection, if the client does that. It returns the
+// arguments for it.
+func (c *client) prepare(ctx context.Context, template string) (args []any, err error) {
 	if !c.isPrepared || !isPreparable(template) {
-		return placeholder.ReplaceAllStringFunc(template, c.value), nil, nil, nil
+		return nil, nil
 	}
 	for _, name := range placeholder.FindAllString(template, -1) {
-		number, err := strconv.ParseInt(c.value(name), 10, 64)
+		number, err := strconv.ParseInt(c.values[name], 10, 64)
 		if err != nil {
-			return "", nil, nil, err
+			return nil, err
 		}
 		args = append(args, number)
 	}
@@ -193,20 +197,20 @@ func (c *client) statement(ctx context.Context, template string) (text string, s
 		//nolint:sqlclosecheck // it ends with the connection
 		c.prepared[template], err = c.conn.PrepareContext(ctx, placeholder.ReplaceAllString(template, "?"))
 	}
-	return "", c.prepared[template], args, err
+	return args, err
 }
 
 // exec returns the insert ID that the driver has got.
 func (c *client) exec(ctx context.Context, template string) (int64, error) {
-	text, stmt, args, err := c.statement(ctx, template)
+	args, err := c.prepare(ctx, template)
 	if err != nil {
 		return 0, err
 	}
 	var result sql.Result
-	if stmt != nil {
+	if stmt := c.prepared[template]; stmt != nil {
 		result, err = stmt.ExecContext(ctx, args...)
 	} else {
-		result, err = c.conn.ExecContext(ctx, text)
+		result, err = c.conn.ExecContext(ctx, c.fill(template))
 	}
 	if err != nil {
 		return 0, err
@@ -215,15 +219,15 @@ func (c *client) exec(ctx context.Context, template string) (int64, error) {
 }
 
 func (c *client) query(ctx context.Context, template string) (string, error) {
-	text, stmt, args, err := c.statement(ctx, template)
+	args, err := c.prepare(ctx, template)
 	if err != nil {
 		return "", err
 	}
 	var rows *sql.Rows
-	if stmt != nil {
+	if stmt := c.prepared[template]; stmt != nil {
 		rows, err = stmt.QueryContext(ctx, args...)
 	} else {
-		rows, err = c.conn.QueryContext(ctx, text)
+		rows, err = c.conn.QueryContext(ctx, c.fill(template))
 	}
 	if err != nil {
 		return "", err

@@ -133,7 +133,8 @@ func report(clients []*client, stored storedRows) string {
 		for _, r := range c.rounds {
 			tallies[c.kind()][slices.Index(phases, r.phase)].add(r, stored.mistake(r) != "")
 			if r.err != nil {
-				messages[fmt.Sprintf("%s: %s", r.phase, details.ReplaceAllString(r.err.Error(), "…"))]++
+				text := details.ReplaceAllString(r.err.Error(), "…")
+				messages[fmt.Sprintf("%s, %s, first step: %t: %s", r.phase, c.pool, r.done == 0, text)]++
 			}
 		}
 	}

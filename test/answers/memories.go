@@ -85,8 +85,8 @@ func lasting(name string, leave step, use ...step) memory {
 	return memory{name: name, leave: steps(leave), use: use}
 }
 
-func only(flavor lab.Flavor, m memory) memory {
-	m.flavor = flavor
+func onMariaDB(m memory) memory {
+	m.flavor = lab.MariaDB
 	return m
 }
 
@@ -156,7 +156,7 @@ var memories = []memory{
 	// A temporary table hides the permanent one, so its loss causes no error.
 	lasting("temporary table", do("CREATE TEMPORARY TABLE lab.scratch SELECT {n} AS n"),
 		ask("SELECT n FROM lab.scratch", "{n}"), do("DROP TEMPORARY TABLE lab.scratch")),
-	only(lab.MariaDB, lasting("replaced temporary table", do("CREATE OR REPLACE TEMPORARY TABLE lab.scratch SELECT {n} AS n"),
+	onMariaDB(lasting("replaced temporary table", do("CREATE OR REPLACE TEMPORARY TABLE lab.scratch SELECT {n} AS n"),
 		ask("SELECT n FROM lab.scratch", "{n}"), do("DROP TEMPORARY TABLE lab.scratch"))),
 	lasting("advisory lock", ask("SELECT GET_LOCK(CONCAT({n}), 0)", "1"), ask("SELECT RELEASE_LOCK(CONCAT({n}))", "1")),
 	{name: "advisory lock from a function", leave: steps(do("DO lab.take({n})")),
@@ -175,9 +175,9 @@ var memories = []memory{
 	{name: "read-only transaction", leave: steps(do("SET TRANSACTION READ ONLY")),
 		use: steps(do(begin), fail(countRows.sql, "1792"), do(commit)), needsAutocommit: true, isBrief: true},
 
-	only(lab.MariaDB, lasting("LASTVAL", nextValue, ask("SELECT LASTVAL(lab.counter)", "{noted}"))),
-	only(lab.MariaDB, lasting("PREVIOUS VALUE", nextValue, ask("SELECT PREVIOUS VALUE FOR lab.counter", "{noted}"))),
-	only(lab.MariaDB, lasting("LASTVAL in a row", nextValue, storeValue("LASTVAL(lab.counter)", "{noted}"))),
+	onMariaDB(lasting("LASTVAL", nextValue, ask("SELECT LASTVAL(lab.counter)", "{noted}"))),
+	onMariaDB(lasting("PREVIOUS VALUE", nextValue, ask("SELECT PREVIOUS VALUE FOR lab.counter", "{noted}"))),
+	onMariaDB(lasting("LASTVAL in a row", nextValue, storeValue("LASTVAL(lab.counter)", "{noted}"))),
 	{name: "last GTID", flavor: lab.MariaDB, leave: steps(note("CALL lab.commit_row()")),
 		use: steps(ask("SELECT @@last_gtid", "{noted}")), needsAutocommit: true, needsPrograms: true},
 }
