@@ -42,6 +42,11 @@ func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result
 		r.unavailable = "RUN selects other tests"
 		return r
 	}
+	if s.needsProxySQL && lacksProxySQL(ctx) {
+		r.unavailable = "it needs a REAL ProxySQL in PROXYSQL_BIN, and the simulator cannot replace it"
+		fmt.Fprintln(out, "  not run:", r.unavailable)
+		return r
+	}
 	env := o.environment()
 	if s.server != "" {
 		program, err := s.server.Program()
@@ -68,6 +73,12 @@ func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result
 	cmd.Stdout = os.Stdout
 	r.isCommand, r.err = true, cmd.Run()
 	return r
+}
+
+// lacksProxySQL is false for a ProxySQL that does not run, so that its stage fails.
+func lacksProxySQL(ctx context.Context) bool {
+	path, _, err := lab.ProxySQL(ctx)
+	return path == "" && err == nil
 }
 
 func (o *options) environment() []string {

@@ -23,7 +23,9 @@ type stage struct {
 	name, about string
 	// server is the series of its database servers; empty if it starts none.
 	server lab.Version
-	env    []string
+	// needsProxySQL is true if the simulator cannot replace ProxySQL.
+	needsProxySQL bool
+	env           []string
 	// packages and flags are the arguments of `go test`. No flag contains a space.
 	packages []string
 	flags    string
@@ -103,8 +105,9 @@ func mainJobStage(name string, server lab.Version) stage {
 // answersStage keeps the long timeouts also in the long tests, because its clients keep the
 // processors busy.
 func answersStage(name string, server lab.Version, seeds, flags string) stage {
-	return stage{name: name, about: "clients of " + seeds + " seeds get the same answers as without Remora; needs ProxySQL",
-		server: server, packages: answers, env: []string{"REMORA_LONG=", "REMORA_N=" + seeds}, flags: flags}
+	return stage{name: name, about: "clients of " + seeds + " seeds get the same answers as without Remora",
+		server: server, needsProxySQL: true, packages: answers, flags: flags,
+		env: []string{"REMORA_LONG=", "REMORA_N=" + seeds}}
 }
 
 func chosenPackages(suite string, packages []string) stage {
