@@ -122,6 +122,11 @@ func (c comparison) run(t *testing.T) {
 	defer c.judge(ctx, in, crowd) // also if a phase fails, because the answers may explain that
 	lab.Must(t, crowd.awaitRounds(ctx, 2))
 	during := func(p phase, act func(context.Context)) {
+		// On a busy machine the replicas fall behind, until Remora refuses a switchover.
+		lab.Must(t, crowd.betweenRounds(ctx, in.CaughtUp))
+		if p == failover { // it comes at once, and must find the clients at different steps
+			lab.Must(t, crowd.awaitSuccess(ctx))
+		}
 		t.Logf("phase: %s", p)
 		crowd.phase.Store(p)
 		act(ctx)

@@ -65,13 +65,15 @@ func newClient(s *script, addr string) (*client, error) {
 }
 
 // run plays rounds until stop is closed. It completes the last one.
-func (c *client) run(ctx context.Context, stop <-chan struct{}, now func() phase) {
+func (c *client) run(ctx context.Context, stop <-chan struct{}, among *crowd) {
 	defer c.db.Close()
 	defer c.disconnect()
 	wait := c.rest * time.Duration(c.seed%16) / 16 // clients start at different times
 	for pause(stop, wait) {
+		among.playing.RLock()
 		r := c.play(ctx)
-		r.phase = now()
+		r.phase = among.phase.Load().(phase)
+		among.playing.RUnlock()
 		c.rounds = append(c.rounds, r)
 		if number := c.played.Add(1); r.err == nil {
 			c.lastPassed.Store(number)

@@ -25,6 +25,8 @@ const (
 type crowd struct {
 	clients []*client
 	phase   atomic.Value
+	// playing is locked for reading during each round.
+	playing sync.RWMutex
 	// stop lets each client complete its round, and waits for that. It may be called repeatedly.
 	stop func()
 }
@@ -43,13 +45,20 @@ func startCrowd(ctx context.Context, scripts []*script, addrs []string, first ph
 	var running sync.WaitGroup
 	stopped := make(chan struct{})
 	for _, one := range c.clients {
-		running.Go(func() { one.run(ctx, stopped, func() phase { return c.phase.Load().(phase) }) })
+		running.Go(func() { one.run(ctx, stopped, c) })
 	}
 	c.stop = sync.OnceFunc(func() {
 		close(stopped)
 		running.Wait()
 	})
 	return c, nil
+}
+
+// betweenRounds calls a function while all clients rest. They keep their connections.
+func (c *crowd) betweenRounds(ctx context.Context, fn func(context.Context) error) error {
+	c.playing.Lock()
+	defer c.playing.Unlock()
+	return fn(ctx)
 }
 
 // awaitRounds waits until each client has played a number of rounds since its start.

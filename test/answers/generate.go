@@ -124,7 +124,7 @@ func newScript(r *rand.Rand, seed uint64, m memory) *script {
 		isPrepared:  pick(r, false, false, true),
 		greeting:    pick(r, "", pick(r, greetings...), pick(r, greetings...)),
 		steps:       newRound(r, m),
-		rest:        pick[time.Duration](r, 100, 300, 600) * time.Millisecond,
+		rest:        pick[time.Duration](r, 200, 400, 600) * time.Millisecond,
 	}
 	// Each round ends well before a switchover would kill its transaction.
 	s.gap = pick[time.Duration](r, 0, 100, 400, 800) * time.Millisecond / time.Duration(len(s.steps))
