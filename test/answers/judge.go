@@ -134,7 +134,7 @@ func report(clients []*client, stored storedRows) string {
 			tallies[c.kind()][slices.Index(phases, r.phase)].add(r, stored.mistake(r) != "")
 			if r.err != nil {
 				text := details.ReplaceAllString(r.err.Error(), "…")
-				messages[fmt.Sprintf("%s, %s, first step: %t: %s", r.phase, c.pool, r.done == 0, text)]++
+				messages[fmt.Sprintf("%s, %s, %s, first step: %t: %s", r.phase, c.pool, c.route, r.done == 0, text)]++
 			}
 		}
 	}

@@ -186,8 +186,8 @@ func longStages(unit []string, seed uint64) []stage {
 		{name: "current-haproxy", about: "the templates and a failover on the newest HAProxy of Debian", server: "mariadb",
 			command: "haproxy=$(scripts/haproxy experimental) && PATH=${haproxy%/*}:$PATH && " +
 				"go test -count 1 ./templates && go test -count 1 -run TestHAProxyFollowsAFailover ./test/fleet"},
-		answersStage("answers-mariadb", "mariadb", seeds, "-parallel 2"),
-		answersStage("answers-8.4", "mysql-8.4", seeds, "-parallel 2"),
+		answersStage("answers-mariadb", "mariadb", seeds, "-parallel 1"),
+		answersStage("answers-8.4", "mysql-8.4", seeds, "-parallel 1"),
 		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}
