@@ -240,9 +240,9 @@ proxysql:
     # The certificate must contain this name. By default it is the host in `admin`.
     server_name: ""
   # These users of ProxySQL are stateless: outside of a transaction, their statements read nothing
-  # that an earlier one has left, such as LAST_INSERT_ID() or ROW_COUNT(). Their sessions then pass a
-  # switchover without a disconnect. A wrong entry can give wrong results at any time. By default there
-  # are none. See docs/reference/proxysql.md#stateless-users.
+  # that an earlier one has left, such as LAST_INSERT_ID() or ROW_COUNT(). Their sessions then pass
+  # a switchover without a disconnect. A wrong entry can give wrong results at any time. By default
+  # there are none. See docs/reference/proxysql.md#stateless-users.
   # stateless_users: [app] # Example
   # Remora keeps a query rule for each user that counts the statements which are not stateless.
   query_rule: true

@@ -34,7 +34,7 @@ func adviseStateless(f *Facts, found *hits) {
 		}
 		for _, sentence := range diagnostics.StatelessAdvice(pinned, programs, f.TakenAt) {
 			found.at(c.Name, proxiesOf(nodes))(diagnostics.Hint, "Use a pool that tests connections. "+
- diagnostics.StatelessMeaning+".", "%s", sentence)
+				diagnostics.StatelessMeaning+".", "%s", sentence)
 		}
 	}
 }

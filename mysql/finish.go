@@ -101,8 +101,8 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 	})
 }
 
-// OpenTransactions returns the sessions of applications that have a transaction, and counts those of
-// them that execute no statement.
+// OpenTransactions returns the sessions of applications that have a transaction, and counts those
+// of them that execute no statement.
 func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (open []uint64, idle int, err error) {
 	err = s.as(ctx, "read transactions", addr, func(ctx context.Context, a *actor) error {
 		sessions, err := a.working(ctx)

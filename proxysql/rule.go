@@ -45,8 +45,8 @@ const (
 // The SQL conditions for Remora's rules without the guard, and with it.
 var (
 	isPermanentRule = "(comment IN (" + literals([]string{statelessComment, countComment, pinComment}) + ") OR " +
- isEarlierRule + ")"
-	isOwnRule       = "(" + isPermanentRule + " OR " + isGuard + ")"
+		isEarlierRule + ")"
+	isOwnRule = "(" + isPermanentRule + " OR " + isGuard + ")"
 )
 
 func (a *Admin) rules() Rules {

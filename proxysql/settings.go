@@ -52,7 +52,8 @@ func fixFor(list ...requirement) diagnostics.Fix {
 	})}
 }
 
-// describeSetUp lists what setUp and keepRules would change, or what a person must run in its place.
+// describeSetUp lists what setUp and keepRules would change, or what a person must run in its
+// place.
 func (a *Admin) describeSetUp() []string {
 	list := xslices.Map(a.unmet(), func(r requirement) string {
 		change := fmt.Sprintf("set %s to %s (currently %s), %s", r.name, r.value, a.variables[r.name], r.effect)

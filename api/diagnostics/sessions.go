@@ -26,8 +26,8 @@ type PinnedSessions struct {
 	Count int `json:"count"`
 	// HasLock is true if the sessions hold an advisory lock (GET_LOCK).
 	HasLock bool `json:"has_lock,omitempty"`
-	// IsHidden is true for connections that ProxySQL's process list does not show. Their account, their
-	// client and their locks are unknown.
+	// IsHidden is true for connections that ProxySQL's process list does not show. Their account,
+	// their client and their locks are unknown.
 	IsHidden bool `json:"is_hidden,omitempty"`
 	// MayGain is true if the sessions might change servers once their account is in
 	// proxysql.stateless_users.

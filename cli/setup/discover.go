@@ -118,7 +118,7 @@ func (c *Cluster) StatelessAdvice() []string {
 			"unless their user is declared stateless; Remora has found none now"}
 	}
 	return append(advice, diagnostics.StatelessMeaning,
-"Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")
+		"Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")
 }
 
 // Close removes a temporary file.

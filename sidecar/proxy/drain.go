@@ -15,8 +15,8 @@ import (
 const transactionPoll = 5 * time.Millisecond
 
 // unfinished returns the sessions that may be in a transaction or have a short advisory lock. The
-// plain process list shows a transaction only while an INSERT cannot be the reason for a connection.
-// The primary then shows the transactions, from their first statement on.
+// plain process list shows a transaction only while an INSERT cannot be the reason for a
+// connection. The primary then shows the transactions, from their first statement on.
 func (p *Dependencies) unfinished(ctx context.Context, cluster string) ([]proxysql.AttachedSession, error) {
 	list, err := p.Admin.AttachedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups)
 	seen := p.Preparing.sessionsOf(cluster)

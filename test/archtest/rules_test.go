@@ -72,7 +72,7 @@ var rules = []rule{
 	// Other pure packages.
 	{pkg: "api/event", pure: true, imports: model},
 	{pkg: "api/diagnostics", pure: true, imports: "failover/model/reason failover/model failover/model/topology " +
-"failover/model/phrase"},
+		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
 	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis failover/explain/condition"},

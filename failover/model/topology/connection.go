@@ -25,7 +25,8 @@ type Connection struct {
 }
 
 // Is compares a connection with the columns Id, User and Host of a process list, such as 7, "app"
-// and "10.0.0.7:40312". If the server shows a name instead of the address, the host is not compared.
+// and "10.0.0.7:40312". If the server shows a name instead of the address, the host is not
+// compared.
 func (c Connection) Is(id uint64, user, from string) bool {
 	switch {
 	case user != c.User:

@@ -110,7 +110,8 @@ func (p *Preparer) needsAttempts(ctx context.Context, primary topology.Addr) boo
 	return p.seesIdleWork(ctx, primary)
 }
 
-// seesIdleWork reports whether a session may be idle in a transaction, or have a short advisory lock.
+// seesIdleWork reports whether a session may be idle in a transaction, or have a short advisory
+// lock.
 func (p *Preparer) seesIdleWork(ctx context.Context, primary topology.Addr) bool {
 	var idle int
 	var err error

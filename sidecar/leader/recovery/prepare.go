@@ -46,7 +46,8 @@ type Tester interface {
 	// AwaitShortTransactions waits until a primary has no long transactions. Other sessions would
 	// have to wait for these while writes are paused.
 	AwaitShortTransactions(ctx context.Context, addr topology.Addr) error
-	// OpenTransactions returns the sessions with a transaction, and counts those of them that are idle.
+	// OpenTransactions returns the sessions with a transaction, and counts those of them that are
+	// idle.
 	OpenTransactions(ctx context.Context, addr topology.Addr) (open []uint64, idle int, err error)
 	// StoredPrograms looks for triggers, routines and views that are not stateless.
 	StoredPrograms(ctx context.Context, addr topology.Addr) (diagnostics.StoredPrograms, error)
