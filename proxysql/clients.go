@@ -42,10 +42,9 @@ func (a *Admin) CloseIdleClients(ctx context.Context, idle time.Duration) error 
 		return err
 	}
 	defer end()
-	set := setVariables(map[string]string{
+	return a.changeLocally(ctx, "close idle clients", loadValues(map[string]string{
 		"mysql-wait_timeout": strconv.FormatInt(idle.Milliseconds(), 10), "mysql-poll_timeout": "100",
-	})
-	return a.changeLocally(ctx, "close idle clients", append(set, "LOAD MYSQL VARIABLES TO RUNTIME")...)
+	})...)
 }
 
 // HoldStatements prevents new commits, except for users with fast_forward. The delay holds text
@@ -58,11 +57,10 @@ func (a *Admin) HoldStatements(ctx context.Context) error {
 		return err
 	}
 	defer end()
-	return a.changeLocally(ctx, "hold statements",
-		"SET mysql-set_query_lock_on_hostgroup = 0", "LOAD MYSQL VARIABLES TO RUNTIME",
+	return a.changeLocally(ctx, "hold statements", append(loadValues(map[string]string{"mysql-set_query_lock_on_hostgroup": "0"}),
 		"INSERT INTO mysql_query_rules (rule_id, active, delay, destination_hostgroup, apply) "+
 			"SELECT MIN(0, COALESCE(MIN(rule_id), 0)) - 1, 1, 1800000, "+emptyHostgroup+", 1 FROM mysql_query_rules",
-		"LOAD MYSQL QUERY RULES TO RUNTIME")
+		loadRules)...)
 }
 
 // changeLocally does nothing if ProxySQL Cluster would copy the change to the other proxies.

@@ -34,6 +34,11 @@ func TestAnEditThatWasSavedButNotLoadedStaysPending(t *testing.T) {
 		b.apply(t, route(5, "db1:3306", topology.Open))
 		wantText(t, "after the first route", b.required(t), requiredVariables)
 		wantText(t, "the edit", b.layers(t, "mysql-default_query_delay"), "7 0 7")
+
+		_, err := b.admin.Release(within(t), route(5, "db1:3306", topology.Open), tens, false)
+		must(t, err)
+		wantText(t, "after a release", b.required(t), defaultVariables)
+		wantText(t, "the edit after a release", b.layers(t, "mysql-default_query_delay"), "7 0 7")
 	})
 }
 

@@ -231,7 +231,7 @@ func (a *Admin) addVariable(ctx context.Context, p *releasePlan, description, re
 	}
 	p.add(description, restore)
 	if !slices.Contains(p.loads, load) {
-		p.loads = append(p.loads, load)
+		p.loads = append(p.loads, loadOnly(class, queryRetries, killOnDisconnect, syncLimit)...)
 	}
 	return err
 }

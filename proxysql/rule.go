@@ -92,7 +92,7 @@ func (a *Admin) keepRules(ctx context.Context, choices Rules) error {
 		return err
 	}
 	if values := oldValues(rows[0][2]); len(values) > 0 {
-		if err := a.loadValues(ctx, values); err != nil {
+		if err := a.execAll(ctx, "restore variables", loadValues(values)...); err != nil {
 			return err
 		}
 	}

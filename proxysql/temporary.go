@@ -84,13 +84,17 @@ func (a *Admin) setTemporarily(ctx context.Context, values map[string]string) er
 	if err := a.execAll(ctx, "save variables", createUndo, saveUndo+strings.Join(restores, " UNION ALL ")); err != nil {
 		return err
 	}
-	return a.loadValues(ctx, values)
+	return a.execAll(ctx, "set variables", loadValues(values)...)
 }
 
-// loadValues sets variables in memory and at runtime.
-func (a *Admin) loadValues(ctx context.Context, values map[string]string) error {
-	load := loadOnly("MYSQL", slices.Sorted(maps.Keys(values))...)
-	return a.execAll(ctx, "set variables", append(setVariables(values), load...)...)
+// loadValues returns the statements that set variables in memory and at runtime.
+func loadValues(values map[string]string) []string {
+	names := slices.Sorted(maps.Keys(values))
+	updates := xslices.Map(names, func(name string) string {
+		return fmt.Sprintf("UPDATE global_variables SET variable_value = %s WHERE variable_name = %s", literal(values[name]),
+			literal(name))
+	})
+	return append(updates, loadOnly("MYSQL", names...)...)
 }
 
 // restoreVariables ends the temporary change of all variables but some. It can be interrupted.
@@ -111,13 +115,6 @@ func (a *Admin) restoreVariables(ctx context.Context, except ...string) error {
 	}
 	a.log.Info("proxy variables restored", "variables", strings.Join(names, ", "))
 	return a.exec(ctx, statement{"forget temporary changes", "DELETE " + from})
-}
-
-func setVariables(values map[string]string) []string {
-	return xslices.Map(slices.Sorted(maps.Keys(values)), func(name string) string {
-		return fmt.Sprintf("UPDATE global_variables SET variable_value = %s WHERE variable_name = %s", literal(values[name]),
-			literal(name))
-	})
 }
 
 func (a *Admin) execAll(ctx context.Context, name string, statements ...string) error {
