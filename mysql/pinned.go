@@ -21,29 +21,31 @@ const (
 	// idle then gets an error.
 	pinnedMost = 300 * time.Millisecond
 	pinnedPoll = time.Millisecond
-	// A session is ended soon after it has become idle, when its next use is probably farthest away,
-	// but not between two statements that follow each other. After restLong any moment is as good.
-	restLeast, restSoon, restLong = 3 * time.Millisecond, 9 * time.Millisecond, 100 * time.Millisecond
+	// A request often ends with its commit, and often pauses after a read. So a session is ended soon
+	// after a write, but not between two statements that follow each other. After restLong, or in the
+	// second half of the time, any idle moment will do.
+	restLeast, restSoon, restLong = 2 * time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond
 	// restForGood is the time after which a session is unlikely to meet read_only before its end.
 	restForGood = 2 * time.Second
 	// readLockWait limits the wait for the lock, and the age of a statement that it could wait for.
 	readLockWait = 100 * time.Millisecond
 	// The server ends the session, and so the lock, if the leader falls silent.
-	readLockSession = "SET SESSION wait_timeout=2, lock_wait_timeout=1"
+	readLock = "SET SESSION wait_timeout=2, lock_wait_timeout=1;FLUSH TABLES WITH READ LOCK"
 )
 
 // pinnedSessions ends the sessions that the paused proxies cannot move.
 type pinnedSessions struct {
-	a      *actor
-	ids    []uint64
-	began  time.Time        // the start, or the last reading with an awaited transaction
-	locker *session.Session // nil before the first lock
+	a       *actor
+	ids     []uint64
+	began   time.Time            // the start, or the last reading with an awaited transaction
+	wroteAt map[uint64]time.Time // when a session was last seen in a write or a transaction
+	locker  *session.Session     // nil until it may be needed
 }
 
 // pinnedSessions finds them. On MySQL, the lock would wait for each long statement, such as that of
 // a backup, and block its tables until its end. So it finds none beside one.
 func (a *actor) pinnedSessions(ctx context.Context) *pinnedSessions {
-	s := &pinnedSessions{a: a, began: time.Now()}
+	s := &pinnedSessions{a: a, began: time.Now(), wroteAt: map[uint64]time.Time{}}
 	if len(a.limits.Attached) == 0 {
 		return s
 	}
@@ -65,7 +67,7 @@ func (s *pinnedSessions) isDue(p process) bool {
 	if p.command != "Sleep" || p.open || p.since < restLeast {
 		return false
 	}
-	return p.since <= restSoon || p.since >= restLong || time.Since(s.began) > pinnedMost/2
+	return time.Since(s.wroteAt[p.id]) <= restSoon || p.since >= restLong || time.Since(s.began) > pinnedMost/2
 }
 
 // endIdle ends the sessions that are due, and reports whether it should be called again.
@@ -78,38 +80,48 @@ func (s *pinnedSessions) endIdle(ctx context.Context, sessions []process, awaits
 	if !slices.ContainsFunc(left, isInUse) || time.Since(s.began) > pinnedMost {
 		return false
 	}
-	delaysLock := func(p process) bool { return p.command != "Sleep" && p.since > readLockWait }
-	if slices.ContainsFunc(left, s.isDue) && !slices.ContainsFunc(sessions, delaysLock) {
-		if err := s.endUnderLock(ctx); err != nil {
-			s.a.log.Warn("idle sessions not ended early", "error", err)
-			s.abandonLock(ctx)
+	for _, p := range left {
+		if p.open || (p.command != "Sleep" && p.statement != "SELECT") {
+			s.wroteAt[p.id] = time.Now()
 		}
+	}
+	delaysLock := func(p process) bool { return p.command != "Sleep" && p.since > readLockWait }
+	err := s.connect(ctx)
+	if due := xslices.Filter(left, s.isDue); err == nil && len(due) > 0 && !slices.ContainsFunc(sessions, delaysLock) {
+		err = s.endUnderLock(ctx, due)
+	}
+	if err != nil {
+		s.a.log.Warn("idle sessions not ended early", "error", err)
+		s.abandonLock(ctx)
 	}
 	return true
 }
 
-func (s *pinnedSessions) endUnderLock(ctx context.Context) (err error) {
-	lock := "FLUSH TABLES WITH READ LOCK"
+func (s *pinnedSessions) connect(ctx context.Context) (err error) {
 	if s.locker == nil {
 		s.locker, err = s.a.open(ctx, nil)
-		if err != nil {
-			return err
-		}
-		lock = readLockSession + ";" + lock
 	}
+	return err
+}
+
+// endUnderLock ends those of some idle sessions that have executed no statement since.
+func (s *pinnedSessions) endUnderLock(ctx context.Context, idle []process) error {
 	if err := s.a.allowed(ctx); err != nil {
 		return err
 	}
 	bounded, cancel := context.WithTimeout(ctx, readLockWait+s.a.limits.RoundTrip.D())
 	defer cancel()
-	if _, err := s.locker.Query(bounded, lock); err != nil {
-		return s.a.fail(sqltext.Plain("%s", lock), err)
+	if _, err := s.locker.Query(bounded, readLock); err != nil {
+		return s.a.fail(sqltext.Plain(readLock), err)
 	}
 	sessions, err := s.a.working(ctx)
 	if err != nil {
 		return err
 	}
-	due := xslices.Filter(s.among(sessions), s.isDue)
+	due := xslices.Filter(sessions, func(p process) bool {
+		return p.command == "Sleep" && !p.open &&
+			slices.ContainsFunc(idle, func(before process) bool { return before.id == p.id && p.since >= before.since })
+	})
 	if _, err := s.a.end(ctx, s.a.session, due); err != nil {
 		return err
 	}
