@@ -22,6 +22,9 @@
 //     are fenced, see [Admin.Save].
 //   - Remora sends LOAD only if runtime differs from the route, because LOAD makes SHUNNED servers
 //     ONLINE and publishes what others have prepared in memory.
+//   - Only a session of a user that is declared stateless loses a connection that ProxySQL would
+//     have kept for it. Any other could then read the values of another client.
+//   - Any process can end a temporary change, see [Admin.EndTemporaryChanges].
 //
 // # Many clusters at once
 //
