@@ -57,9 +57,9 @@ func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 		add(diagnostics.Hint, "", testConnections, stays+"%s", p.WhyInsertsStay)
 	}
 	for _, c := range f.Clusters {
-		if w := c.writer(); w != nil && w.Programs.Stateful > 0 && len(p.StatelessUsers) > 0 {
+		if w := c.writer(); w != nil && w.Programs.WereRead && w.Programs.ForbidRelease() && len(p.StatelessUsers) > 0 {
 			add(diagnostics.Hint, c.Name, testConnections, stays+"a stored program or view on %s contains LAST_INSERT_ID(), "+
-				"ROW_COUNT() or a similar word", w.Addr)
+				"ROW_COUNT() or a similar word, or Remora cannot read it", w.Addr)
 		}
 	}
 }

@@ -25,8 +25,8 @@ const (
 
 // finish waits, at most for `patience`, until the transactions on a primary have ended, before a
 // planned change sets it read-only. The proxies send new ones only on the connections that sessions
-// keep. It ends these while they are idle. Unless the proxies are drained, it also waits for other
-// sessions to become idle.
+// keep. It ends these while they are idle, which can take a little longer. Unless the proxies are
+// drained, it also waits for other sessions to become idle.
 func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
 	pinned := a.pinnedSessions(ctx)
 	defer pinned.stop()
@@ -50,13 +50,18 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 		}
 		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
 		working = still
+		isOverdue := time.Since(began) >= patience
+		if isOverdue && time.Since(began) > idleMost {
+			pinned.giveUp(working)
+		}
 		poll := finishPoll
-		if pinned.endIdle(ctx, sessions, len(working) > 0) {
+		isQuiet := isDrained || !moving || time.Since(began) > idleMost
+		if pinned.endIdle(ctx, sessions, len(working) > 0 && !isOverdue) {
 			poll = pinnedPoll
-		} else if len(working) == 0 && (isDrained || !moving || time.Since(began) > idleMost) {
+		} else if isOverdue || (len(working) == 0 && isQuiet) {
 			return nil
 		}
-		if time.Since(began) >= patience || !async.Sleep(ctx, poll) {
+		if !async.Sleep(ctx, poll) {
 			return nil
 		}
 	}

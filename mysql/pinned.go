@@ -59,6 +59,11 @@ func (a *actor) pinnedSessions(ctx context.Context) *pinnedSessions {
 
 func (s *pinnedSessions) stop() { s.locker.Close() }
 
+// giveUp leaves sessions for after read_only, because their transaction has had its time.
+func (s *pinnedSessions) giveUp(ids []uint64) {
+	s.ids = slices.DeleteFunc(s.ids, func(id uint64) bool { return slices.Contains(ids, id) })
+}
+
 func (s *pinnedSessions) among(sessions []process) []process {
 	return xslices.Filter(sessions, func(p process) bool { return slices.Contains(s.ids, p.id) })
 }

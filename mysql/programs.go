@@ -12,12 +12,12 @@ import (
 // storedPrograms counts the triggers, routines and views that may read what an earlier statement of
 // their session has left, and those whose text the account cannot see.
 const storedPrograms = "SELECT COALESCE(SUM(UPPER(body) REGEXP '" + diagnostics.StateWords + "'), 0) AS stateful," +
-	" COALESCE(SUM(COALESCE(body, '') = ''), 0) AS hidden FROM (" +
-	"SELECT CONVERT(ACTION_STATEMENT USING utf8mb4) AS body FROM information_schema.TRIGGERS" +
+	" COALESCE(SUM(COALESCE(body, '') = ''), 0) AS hidden, COALESCE(SUM(is_view AND COALESCE(body, '') = ''), 0) AS views" +
+	" FROM (SELECT CONVERT(ACTION_STATEMENT USING utf8mb4) AS body, 0 AS is_view FROM information_schema.TRIGGERS" +
 	" WHERE TRIGGER_SCHEMA NOT IN ('sys', 'mysql') UNION ALL " +
-	"SELECT CONVERT(ROUTINE_DEFINITION USING utf8mb4) FROM information_schema.ROUTINES" +
+	"SELECT CONVERT(ROUTINE_DEFINITION USING utf8mb4), 0 FROM information_schema.ROUTINES" +
 	" WHERE ROUTINE_SCHEMA NOT IN ('sys', 'mysql') UNION ALL " +
-	"SELECT CONVERT(VIEW_DEFINITION USING utf8mb4) FROM information_schema.VIEWS" +
+	"SELECT CONVERT(VIEW_DEFINITION USING utf8mb4), 1 FROM information_schema.VIEWS" +
 	" WHERE TABLE_SCHEMA NOT IN ('sys', 'mysql')) programs"
 
 // StoredPrograms looks for triggers, routines and views that are not stateless.
@@ -32,7 +32,7 @@ func (s *Servers) StoredPrograms(ctx context.Context, addr topology.Addr) (found
 func (a *actor) readPrograms(ctx context.Context, query string) (diagnostics.StoredPrograms, error) {
 	res, err := a.ask(ctx, query)
 	return diagnostics.StoredPrograms{WereRead: err == nil && len(res) == 1, Stateful: res.First().Integer("stateful"),
-		Hidden: res.First().Integer("hidden")}, err
+		Hidden: res.First().Integer("hidden"), HiddenViews: res.First().Integer("views")}, err
 }
 
 // programs reads only a server without a source, because replicas have the same ones.

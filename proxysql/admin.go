@@ -165,6 +165,9 @@ func (a *Admin) introduce(ctx context.Context) error {
 	for _, r := range rows {
 		a.tables[r[0]] = true
 	}
+	if !a.tables["remora_epoch"] { // a restart of ProxySQL has removed the rules too
+		a.ruleChecked = time.Time{}
+	}
 	a.restoreMonitored(ctx)
 	return a.readClustering(ctx)
 }
@@ -208,7 +211,6 @@ func (a *Admin) readClustering(ctx context.Context) error {
 func (a *Admin) drop() {
 	clear(a.lastReadings)
 	clear(a.setUpWriters)
-	a.ruleChecked = time.Time{} // a restart of ProxySQL removes the rules
 	if a.conn != nil {
 		a.conn.Close()
 		a.conn = nil

@@ -175,7 +175,7 @@ func (a *Admin) extendList(ctx context.Context) (isOn bool, err error) {
 	if err != nil || len(rows) == 0 {
 		return false, err
 	}
-	if why, err := a.whyNotLoad(ctx, "MYSQL"); why != "" || err != nil {
+	if why, err := a.whyNotSet(ctx, extendedList); why != "" || err != nil {
 		return false, err
 	}
 	a.temporary.listedAt = time.Now()
@@ -211,11 +211,22 @@ func (a *Admin) awaitIdleWriter(ctx context.Context, hg Hostgroups, limit time.D
 	if len(used) == 0 {
 		return true, nil
 	}
-	// A paused writer gets no new connections, so a list as long as the earlier count is complete.
-	list, err := a.listConnections(ctx, onWriter(hg))
-	attached := xslices.Map(list, func(c connection) topology.Connection { return c.Connection })
-	if err != nil || len(unlisted(used, list)) > 0 {
+	attached, isComplete := a.listPaused(ctx, hg, used)
+	if !isComplete {
 		attached = append(attached, unknown...)
 	}
 	return used[hg.Writer] == 0, topology.LimitConnections(attached, topology.MaxAttached)
+}
+
+// listPaused lists the connections to a paused writer. That gets no new ones, so a list that is as
+// long as an earlier count is complete.
+func (a *Admin) listPaused(ctx context.Context, hg Hostgroups, used map[int]int) (_ []topology.Connection, isComplete bool) {
+	list, err := a.listConnections(ctx, onWriter(hg))
+	if err == nil && len(unlisted(used, list)) > 0 { // some may have ended, or need the extended list
+		if used, err = a.countConnections(ctx, onWriter(hg)); err == nil {
+			list, _, err = a.readConnections(ctx, onWriter(hg))
+		}
+	}
+	return xslices.Map(list, func(c connection) topology.Connection { return c.Connection }),
+		err == nil && len(unlisted(used, list)) == 0
 }

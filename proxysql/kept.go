@@ -40,12 +40,13 @@ func (a *Admin) pinnedSessions(ctx context.Context, longLocks []int) ([]diagnost
 	}
 	var list []diagnostics.PinnedSessions
 	for _, c := range connections {
-		why, mayGain := c.whyKept(whyInsertsStay == "")
+		why, mayGain := c.whyKept()
 		if why == "" || (c.hasLock() && !slices.Contains(longLocks, c.session)) {
 			continue
 		}
 		list = append(list, diagnostics.PinnedSessions{User: c.User, Client: c.client, Hostgroup: c.hostgroup, Server: c.server,
-			Reason: why, Count: 1, HasLock: c.hasLock(), MayGain: mayGain && !slices.Contains(a.rules().StatelessUsers, c.User)})
+			Reason: why, Count: 1, HasLock: c.hasLock(), MayBeReleased: c.flags == 0 && whyInsertsStay == "",
+			MayGain: mayGain && !slices.Contains(a.rules().StatelessUsers, c.User)})
 	}
 	list = diagnostics.MergeSessions(list)
 	hasLock := func(s diagnostics.PinnedSessions) bool { return s.HasLock }
@@ -68,7 +69,7 @@ func (a *Admin) pinnedSessions(ctx context.Context, longLocks []int) ([]diagnost
 
 // whyKept returns why a session cannot change servers; empty if it can after its statement or its
 // transaction. mayGain says that the declaration of a stateless user could remove that reason.
-func (c connection) whyKept(areInsertsReleased bool) (why string, mayGain bool) {
+func (c connection) whyKept() (why string, mayGain bool) {
 	var words []string
 	for _, k := range connectionFlags {
 		if c.flags&k.flag != 0 {
@@ -78,7 +79,7 @@ func (c connection) whyKept(areInsertsReleased bool) (why string, mayGain bool) 
 	switch {
 	case len(words) > 0:
 		return strings.Join(words, ", "), c.flags == userVariable
-	case areInsertsReleased || c.isNeverShared:
+	case c.isNeverShared:
 		return "", false
 	case c.hasInsertID:
 		return "recent INSERT with a new ID", true

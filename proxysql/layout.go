@@ -14,8 +14,9 @@ type Layout struct {
 	Servers []Member     // without those that are OFFLINE_HARD
 	Pairs   []Hostgroups // the rows of mysql_replication_hostgroups
 	Used    []int        // the hostgroups of all servers, users and query rules
-	// Pinned are the sessions that keep their connection at this moment; nil if they cannot be read.
-	Pinned []diagnostics.PinnedSessions
+	// Pinned are the sessions that keep their connection at this moment, unless PinnedError is set.
+	Pinned      []diagnostics.PinnedSessions
+	PinnedError error
 }
 
 // Member is a server in a hostgroup.
@@ -57,7 +58,7 @@ func (a *Admin) Layout(ctx context.Context) (l Layout, err error) {
 		l.Used = append(l.Used, ints(r)[0])
 	}
 	if err == nil {
-		l.Pinned, _ = a.pinnedSessions(ctx, nil)
+		l.Pinned, l.PinnedError = a.pinnedSessions(ctx, nil)
 	}
 	return l, err
 }

@@ -98,7 +98,7 @@ func (a *Admin) whyInsertsStay(ctx context.Context) (string, error) {
 	if why, err := a.whyNoRules(ctx); why != "" || err != nil {
 		return why, err
 	}
-	return a.whyNotLoad(ctx, "MYSQL")
+	return a.whyNotSet(ctx, insertDelay, insertTimeout)
 }
 
 // addGuard puts the guard before all other rules, also for the statements that begin with another
@@ -127,7 +127,8 @@ func (a *Admin) endGuard(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(rows) > 0 && t.guardUntil.IsZero() {
+	isOfEarlierGuard := time.Since(t.guardUntil) > 10*time.Second // another process has removed that one
+	if len(rows) > 0 && isOfEarlierGuard {
 		n := ints(rows[0])
 		timeout := cmp.Or(time.Duration(n[1])*time.Millisecond, longestGuard) // 0 means no timeout
 		t.guardUntil = time.Now().Add(min(time.Duration(min(n[0], 1000))*timeout, longestGuard))
@@ -135,7 +136,7 @@ func (a *Admin) endGuard(ctx context.Context) error {
 	if len(rows) > 0 && time.Now().Before(t.guardUntil) {
 		return nil
 	}
-	if len(rows) > 0 {
+	if len(rows) > 0 || a.hasRulesAside() {
 		err = a.removeRules(ctx, isGuard)
 	}
 	if err == nil {

@@ -174,3 +174,14 @@ func TestVersionsThatCrashOnTheGuard(t *testing.T) {
 		}
 	}
 }
+
+func TestASavedEditOfTheInsertDelayStaysInactive(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		b.apply(t, route(1, "db1:3306", topology.Open))
+		sqlExec(t, b.Proxy, "SET "+insertDelay+" = 0", "SAVE MYSQL VARIABLES TO DISK")
+		b.asSidecar(strings.Fields(table(t, b.Proxy, "SELECT DISTINCT username FROM runtime_mysql_users"))...)
+		b.allowMoves(t, "main", true, false)
+		b.allowMoves(t, "main", false, false)
+		wantText(t, "afterwards", b.insertSettings(t), "5 0 0, guards: 0")
+	})
+}

@@ -86,8 +86,9 @@ func (a *Admin) keepRules(ctx context.Context, choices Rules) error {
 		xslices.Join(wanted, "", func(r ownRule) string { return ", (" + literals([]string{r.comment, r.user, r.digest}) + ")" }) + ")"
 	isUnwanted := fmt.Sprintf("(%s AND NOT %s)", isPermanentRule, isWanted)
 	rows, err := a.query(ctx, 3, statement{"read query rules", fmt.Sprintf("SELECT %s, "+
-		"(SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE %s), "+
-		"(SELECT MAX(comment) FROM runtime_mysql_query_rules WHERE comment LIKE '%s%%')", anyRule(isUnwanted), isWanted, earlierGuard)})
+		"(SELECT COUNT(*) FROM runtime_mysql_query_rules WHERE %s AND %s), "+
+		"(SELECT MAX(comment) FROM runtime_mysql_query_rules WHERE comment LIKE '%s%%')",
+		anyRule(isUnwanted), isPermanentRule, isWanted, earlierGuard)})
 	if err != nil || len(rows) != 1 {
 		return err
 	}

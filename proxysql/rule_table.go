@@ -47,12 +47,19 @@ func (a *Admin) whyNoRules(ctx context.Context) (string, error) {
 // pendingRules reports whether a LOAD of the query rules would publish changes by others, or take
 // long.
 func (a *Admin) pendingRules(ctx context.Context) (bool, error) {
-	others := "SELECT * FROM %smysql_query_rules WHERE active = 1 AND " + strings.ReplaceAll(isOwnRule, "%", "%%") + " IS NOT 1"
-	memory, runtime := fmt.Sprintf(others, "main."), fmt.Sprintf(others, "runtime_")
-	rows, err := a.query(ctx, 1, statement{"compare query rules", fmt.Sprintf(
-		"SELECT EXISTS (SELECT 1 FROM mysql_query_rules_fast_routing) OR EXISTS (%s EXCEPT %s) OR EXISTS (%[2]s EXCEPT %[1]s)",
-		memory, runtime)})
-	return err == nil && len(rows) == 1 && rows[0][0] != "0", err
+	rows, err := a.query(ctx, 1, statement{"compare query rules",
+		"SELECT 1 WHERE EXISTS (SELECT 1 FROM mysql_query_rules_fast_routing) OR " + isEdited(ruleTables[0])})
+	return len(rows) > 0, err
+}
+
+// isEdited is the SQL condition that a person's rows of a table differ in memory and at runtime.
+func isEdited(table string) string {
+	where := ""
+	if table == ruleTables[0] {
+		where = " WHERE active = 1 AND " + isOwnRule + " IS NOT 1"
+	}
+	return fmt.Sprintf("(EXISTS (%s EXCEPT %s) OR EXISTS (%[2]s EXCEPT %[1]s))",
+		"SELECT * FROM main."+table+where, "SELECT * FROM runtime_"+table+where)
 }
 
 // replaceRules puts rules in the place of those that meet a condition. They come before all others,
@@ -84,20 +91,21 @@ func (a *Admin) hasRulesAside() bool {
 
 // removeRules removes rules from the disk, memory and runtime, whatever else is pending.
 func (a *Admin) removeRules(ctx context.Context, condition string) error {
-	isPending, err := a.pendingRules(ctx)
-	if err != nil {
-		return err
-	}
 	var before, after []string
-	if isPending || a.hasRulesAside() {
-		for _, table := range ruleTables {
-			aside := asidePrefix + table
-			a.tables[aside] = true
-			before = append(before, fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s AS SELECT * FROM main.%s", aside, table),
-				"DELETE FROM main."+table, fmt.Sprintf("INSERT INTO main.%s SELECT * FROM runtime_%[1]s", table))
-			after = append(after, "DELETE FROM main."+table, fmt.Sprintf("INSERT INTO main.%s SELECT * FROM %s", table, aside),
-				"DROP TABLE "+aside)
+	for _, table := range ruleTables {
+		aside := asidePrefix + table
+		rows, err := a.query(ctx, 1, statement{"compare query rules", "SELECT 1 WHERE " + isEdited(table)})
+		if err != nil {
+			return err
 		}
+		if len(rows) == 0 && !a.tables[aside] {
+			continue
+		}
+		a.tables[aside] = true
+		before = append(before, fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s AS SELECT * FROM main.%s", aside, table),
+			"DELETE FROM main."+table, fmt.Sprintf("INSERT INTO main.%s SELECT * FROM runtime_%[1]s", table))
+		after = append(after, "DELETE FROM main."+table, fmt.Sprintf("INSERT INTO main.%s SELECT * FROM %s", table, aside),
+			"DROP TABLE "+aside)
 	}
 	remove := "DELETE FROM main.mysql_query_rules WHERE " + condition
 	statements := slices.Concat([]string{"DELETE FROM disk.mysql_query_rules WHERE " + condition, remove}, before,

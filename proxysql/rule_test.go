@@ -40,6 +40,8 @@ func (b *bench) ruleLayers(t *testing.T, where string) string {
 func TestOnlyADeclaredUserGetsTheRuleThatSharesConnections(t *testing.T) {
 	onProxies(t, func(t *testing.T, b *bench) {
 		b.apply(t, route(1, "db1:3306", topology.Open))
+		sqlExec(t, b.Proxy, "INSERT INTO mysql_query_rules (rule_id, active, comment) VALUES (1, 1, ''), (2, 1, ''), (3, 1, '')",
+			loadRules)
 		sharing := func() string {
 			return table(t, b.Proxy, "SELECT username FROM runtime_mysql_query_rules WHERE multiplex IS NOT NULL UNION "+
 				"SELECT username FROM disk.mysql_query_rules WHERE multiplex IS NOT NULL")

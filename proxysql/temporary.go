@@ -68,6 +68,19 @@ func (a *Admin) endTemporary(ctx context.Context) error {
 	return nil
 }
 
+// whyNotSet returns why Remora must not change some variables for a time; empty if it may.
+func (a *Admin) whyNotSet(ctx context.Context, names ...string) (string, error) {
+	if why, err := a.whyNotLoad(ctx, "MYSQL"); why != "" || err != nil {
+		return why, err
+	}
+	rows, err := a.query(ctx, 1, statement{"compare memory and runtime",
+		differingVariables("MYSQL", nil) + " AND variable_name IN (" + literals(names) + ")"})
+	if len(rows) > 0 { // restoring it would activate the edit
+		return rows[0][0] + " has an edit that is not loaded", nil
+	}
+	return "", err
+}
+
 // setTemporarily changes variables until endTemporary restores them. The disk gets a statement too,
 // because a person may save the variables meanwhile.
 func (a *Admin) setTemporarily(ctx context.Context, values map[string]string) error {
@@ -112,6 +125,9 @@ func (a *Admin) restoreVariables(ctx context.Context, except ...string) error {
 	restores := xslices.Map(rows, func(r []string) string { return r[1] })
 	if err := a.execAll(ctx, "restore variables", append(restores, loadOnly("MYSQL", names...)...)...); err != nil {
 		return err
+	}
+	if slices.Contains(names, insertDelay) {
+		a.temporary.guardUntil = time.Time{}
 	}
 	a.log.Info("proxy variables restored", "variables", strings.Join(names, ", "))
 	return a.exec(ctx, statement{"forget temporary changes", "DELETE " + from})

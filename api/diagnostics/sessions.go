@@ -32,6 +32,9 @@ type PinnedSessions struct {
 	// MayGain is true if the sessions might change servers once their account is in
 	// proxysql.stateless_users.
 	MayGain bool `json:"may_gain,omitempty"`
+	// MayBeReleased is true if the proxy lets these sessions move, unless a stored program forbids it.
+	// Only a proxy sets it, for the leader.
+	MayBeReleased bool `json:"may_be_released,omitempty"`
 	// State is what Remora has counted for the account. Only a proxy sets it, for the leader.
 	State StateUse `json:"state,omitzero"`
 }

@@ -37,6 +37,14 @@ type StoredPrograms struct {
 	WereRead bool
 	// Stateful counts those that contain [StateWords], and Hidden those whose text Remora cannot read.
 	Stateful, Hidden int
+	// HiddenViews are the views among those. Remora's account usually lacks SHOW VIEW.
+	HiddenViews int
+}
+
+// ForbidRelease reports whether sessions must keep their connection after an INSERT, even those of
+// stateless users. No query rule sees what a stored program reads, so none could guard it.
+func (p StoredPrograms) ForbidRelease() bool {
+	return !p.WereRead || p.Stateful > 0 || p.Hidden > p.HiddenViews
 }
 
 // StatelessAdvice has a sentence for each user whose sessions could change servers after a

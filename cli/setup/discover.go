@@ -114,8 +114,12 @@ func (c *Cluster) StatelessAdvice() []string {
 	})
 	advice := diagnostics.StatelessAdvice(pinned, diagnostics.StoredPrograms{}, time.Now())
 	if len(advice) == 0 {
+		found := "has found none now"
+		if c.Proxy.PinnedError != nil || slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.IsHidden }) {
+			found = "could not read which users have such sessions"
+		}
 		advice = []string{"a switchover disconnects the sessions that have read a system variable or inserted a row, " +
-			"unless their user is declared stateless; Remora has found none now"}
+			"unless their user is declared stateless; Remora " + found}
 	}
 	return append(advice, diagnostics.StatelessMeaning,
 		"Remora counts statements when it manages the cluster, and `remora doctor` then says what it has seen")

@@ -14,12 +14,19 @@ import (
 // transactionPoll is the interval at which open transactions are counted while writes wait.
 const transactionPoll = 5 * time.Millisecond
 
-// unfinished returns the sessions that may be in a transaction or have a short advisory lock. The
-// plain process list shows a transaction only while an INSERT cannot be the reason for a
-// connection. The primary then shows the transactions, from their first statement on.
-func (p *Dependencies) unfinished(ctx context.Context, cluster string) ([]proxysql.AttachedSession, error) {
+// doubtfulWait is how long a pause waits for sessions that may have a lock or a transaction.
+// Usually they have only inserted a row, and then they would outlast any wait.
+const doubtfulWait = 200 * time.Millisecond
+
+// unfinished returns the sessions that are in a transaction or have a short advisory lock. The
+// plain process list leaves a doubt: it hides connections, and does not say why an idle session has
+// one.
+func (p *Dependencies) unfinished(ctx context.Context, cluster string) (_ []proxysql.AttachedSession, hasDoubt bool, _ error) {
 	list, err := p.Admin.AttachedSessions(ctx, p.Specs().Clusters[cluster].Hostgroups)
 	seen := p.Preparing.sessionsOf(cluster)
+	hasDoubt = slices.ContainsFunc(list, func(s proxysql.AttachedSession) bool {
+		return s.IsHidden || (!s.IsExact && s.IsIdle && !s.IsKept)
+	})
 	return xslices.Filter(list, func(s proxysql.AttachedSession) bool {
 		switch {
 		case s.IsHidden:
@@ -30,22 +37,24 @@ func (p *Dependencies) unfinished(ctx context.Context, cluster string) ([]proxys
 			return s.IsInTransaction
 		}
 		return seen.areInsertsReleased && s.IsIdle && !s.IsKept
-	}), err
+	}), hasDoubt, err
 }
 
 // awaitFinished waits at most until a time, and returns how many sessions were unfinished at each
 // reading. A session that keeps its connection can begin new transactions while writes wait. A
 // failed reading shows no end.
 func (p *Dependencies) awaitFinished(ctx context.Context, cluster string, until time.Time) (int, error) {
-	var awaited []int // nil before the first reading
-	for {
-		list, err := p.unfinished(ctx, cluster)
+	var awaited []int
+	for began, isFirst := time.Now(), true; ; {
+		list, hasDoubt, err := p.unfinished(ctx, cluster)
 		if err == nil {
 			awaited = xslices.Map(xslices.Filter(list, func(s proxysql.AttachedSession) bool {
-				return awaited == nil || s.HasLock || slices.Contains(awaited, s.ID)
+				return isFirst || s.HasLock || slices.Contains(awaited, s.ID)
 			}), func(s proxysql.AttachedSession) int { return s.ID })
+			isFirst = false
 		}
-		if (err == nil && len(awaited) == 0) || !time.Now().Before(until) || !async.Sleep(ctx, transactionPoll) {
+		isFinished := err == nil && len(awaited) == 0 && (!hasDoubt || time.Since(began) > doubtfulWait)
+		if isFinished || !time.Now().Before(until) || !async.Sleep(ctx, transactionPoll) {
 			return len(awaited), err
 		}
 	}
@@ -64,8 +73,8 @@ func (p *Local) MayNeedAttempts(ctx context.Context, cluster string) (bool, erro
 	if seen := p.Preparing.sessionsOf(cluster); seen.hasTransactions || seen.locks.HasShort {
 		return true, nil
 	}
-	list, err := p.unfinished(ctx, cluster)
-	return len(list) > 0, err
+	list, hasDoubt, err := p.unfinished(ctx, cluster)
+	return len(list) > 0 || hasDoubt, err
 }
 
 // Drain begins a hold, and waits at most for a time until the writer has no unfinished session. The

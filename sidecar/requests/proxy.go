@@ -34,7 +34,7 @@ func (s *Handlers) PrepareProxy(ctx context.Context, r peer.PrepareRequest) erro
 		s.Local.Hold(ctx, r.Cluster, r.Hold.Epoch, r.Hold.For.D())
 		return nil
 	}
-	if r.Transactions > 0 {
+	if r.Transactions > 0 && !r.KeepsInserts {
 		return s.Local.AwaitTransactions(ctx, r.Cluster, r.Transactions.D())
 	}
 	return s.Local.Prepare(ctx, r.Cluster, r.KeepsInserts)

@@ -13,8 +13,9 @@ func TestApplications(t *testing.T) {
 	ctx := t.Context()
 	l := lab.ForTest(t, lab.Options{})
 	f, err := fleet.Start(ctx, l, fleet.Options{
-		Policy:   "anti_flap: 0s\nswitchover: {max_lag: 10s}",
-		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
+		IsStateless: true,
+		Policy:      "anti_flap: 0s\nswitchover: {max_lag: 10s}",
+		Topology:    lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
 	})
 	lab.Must(t, err)
 	reports, err := Run(ctx, l, Remora{Fleet: f},

@@ -61,6 +61,11 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients 
 	pinned := xslices.Filter(slices.Concat(lists...), func(s diagnostics.PinnedSessions) bool {
 		return s.Reason != "" && (s.Hostgroup == groups.Writer || (s.Hostgroup == groups.Reader && s.Server == primary))
 	})
+	var programs diagnostics.StoredPrograms
+	if slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain || s.MayBeReleased }) {
+		programs = p.storedPrograms(ctx, primary)
+	}
+	pinned = slices.DeleteFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayBeReleased && !programs.ForbidRelease() })
 	c := Clients{Disconnects: diagnostics.MergeSessions(pinned), Transactions: transactions}
 	for _, s := range c.Disconnects {
 		switch { // the work under a lock would continue on another connection without it
@@ -72,8 +77,7 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients 
 	}
 	if slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain }) {
 		pinned = append(pinned, xslices.Filter(slices.Concat(lists...), diagnostics.PinnedSessions.IsEvidence)...)
-		c.Stateless = append(diagnostics.StatelessAdvice(pinned, p.storedPrograms(ctx, primary), time.Now()),
-			diagnostics.StatelessMeaning)
+		c.Stateless = append(diagnostics.StatelessAdvice(pinned, programs, time.Now()), diagnostics.StatelessMeaning)
 	}
 	return c
 }

@@ -105,8 +105,11 @@ func (p *Preparer) PrepareProxies(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
 	programs := p.storedPrograms(ctx, p.Raft.State().Clusters[p.Cluster].Route.Writer)
-	// No query rule sees what a stored program reads, so none could guard against a wrong declaration.
-	p.askProxies(ctx, peer.PrepareRequest{Cluster: p.Cluster, KeepsInserts: !programs.WereRead || programs.Stateful > 0})
+	r := peer.PrepareRequest{Cluster: p.Cluster, KeepsInserts: programs.ForbidRelease()}
+	if r.KeepsInserts { // the previous release ignores that field, but then only reads its sessions
+		r.Transactions = topology.Duration(time.Nanosecond)
+	}
+	p.askProxies(ctx, r)
 }
 
 func (p *Preparer) storedPrograms(ctx context.Context, primary topology.Addr) diagnostics.StoredPrograms {
@@ -155,7 +158,7 @@ func (p *Preparer) askProxies(ctx context.Context, r peer.PrepareRequest) {
 	var asking sync.WaitGroup
 	if r.Hold.For > 0 {
 		asking.Go(func() { p.HoldAgents(ctx, p.Cluster, r.Hold) })
-	} else if r.Transactions == 0 { // agents wait for transactions before they acknowledge the pause
+	} else if r.Transactions == 0 || r.KeepsInserts { // agents wait for transactions before they acknowledge the pause
 		asking.Go(func() { p.PrepareAgents(ctx, p.Cluster, !r.KeepsInserts) })
 	}
 	for _, n := range p.nodesWithProxy() {
