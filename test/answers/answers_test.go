@@ -21,12 +21,14 @@ type comparison struct {
 	hasPrograms bool
 	// declared is proxysql.stateless_users.
 	declared []string
+	// switchesTwice adds a switchover for the sessions that the first one has left.
+	switchesTwice bool
 	// areMovesSilent is true if no client may get an error before the failover.
 	areMovesSilent bool
 }
 
 func TestWithTheDefaults(t *testing.T) {
-	comparison{scripts: scriptsOf(t, 1, usable()), hasPrograms: true}.run(t)
+	comparison{scripts: scriptsOf(t, 1, usable()), hasPrograms: true, switchesTwice: seeds(t) > fewestSeeds}.run(t)
 }
 
 // Here Remora finds no sign that a client needs its insert ID: no program and no write contains it.
@@ -104,9 +106,6 @@ func scriptsOf(t *testing.T, share int, from []memory) (scripts []*script) {
 	for i := range uint64(count) {
 		scripts = append(scripts, generate(suite.Seed()+i, from)...)
 	}
-	for _, s := range scripts { // more clients must not mean more load, or the replicas fall behind
-		s.rest *= time.Duration(count / fewestSeeds)
-	}
 	return scripts
 }
 
@@ -115,6 +114,9 @@ func (c comparison) run(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	defer cancel()
+	for _, s := range c.scripts { // more clients must not mean more load
+		s.rest *= time.Duration(max(1, len(c.scripts)/100))
+	}
 	var judged []*script
 	in := install(t, ctx, c, func(in *installation) { judged = in.baseline(ctx, c.scripts) })
 	crowd, err := startCrowd(ctx, judged, in.ClientAddrs(), idle)
@@ -133,7 +135,7 @@ func (c comparison) run(t *testing.T) {
 		lab.Must(t, crowd.awaitSuccess(ctx))
 	}
 	during(switchover, in.switchOver)
-	if seeds(t) > fewestSeeds {
+	if c.switchesTwice {
 		during(switchover, in.switchOver)
 	}
 	during(cancelled, in.cancelSwitchover)
@@ -145,8 +147,12 @@ func (c comparison) run(t *testing.T) {
 // connection that a session gives back. The remaining clients then run with the normal settings.
 func (in *installation) baseline(ctx context.Context, all []*script) []*script {
 	right := all
-	for _, maxAge := range []string{"1", "0"} {
-		in.admin(ctx, "SET mysql-connection_max_age_ms = "+maxAge)
+	for _, settings := range []map[string]string{
+		// The sleep makes even a new connection too old.
+		{"mysql-connection_max_age_ms": "1", "mysql-init_connect": "DO SLEEP(0.02)"},
+		{"mysql-connection_max_age_ms": "0", "mysql-init_connect": ""},
+	} {
+		in.admin(ctx, setVariables(settings)...)
 		in.publish(ctx, "VARIABLES")
 		crowd, err := startCrowd(ctx, right, in.ClientAddrs(), withoutRemora)
 		lab.Must(in.t, err)
@@ -156,7 +162,7 @@ func (in *installation) baseline(ctx context.Context, all []*script) []*script {
 		stored, err := readRows(ctx, in.DB.Primary(), in.other)
 		lab.Must(in.t, err)
 		right = alwaysRight(crowd.clients, stored)
-		in.t.Logf("with a maximum age of %s ms, %d of %d clients are right", maxAge, len(right), len(crowd.clients))
+		in.t.Logf("with %v, %d of %d clients are right", settings, len(right), len(crowd.clients))
 	}
 	if len(right) < len(all)/3 {
 		in.t.Fatalf("only %d of %d clients are right without Remora", len(right), len(all))

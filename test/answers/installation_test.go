@@ -41,7 +41,7 @@ func install(t *testing.T, ctx context.Context, c comparison, baseline func(*ins
 	// Sessions that keep their connection begin new transactions for the whole grace period.
 	grace := "3s"
 	if c.areMovesSilent {
-		grace = "20s" // no transaction may be killed, even on a busy machine
+		grace = "5s" // it must kill no transaction, and ProxySQL holds a statement for only 10 s
 	}
 	_, err = fleet.Start(ctx, l, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4, MaxConnections: maxConnections}},
@@ -108,11 +108,17 @@ func (in *installation) publish(ctx context.Context, modules ...string) {
 	}
 }
 
+func setVariables(values map[string]string) (statements []string) {
+	for name, value := range values {
+		statements = append(statements,
+			fmt.Sprintf("UPDATE global_variables SET variable_value = '%s' WHERE variable_name = '%s'", value, name))
+	}
+	return statements
+}
+
 func (in *installation) configureProxies(ctx context.Context) {
 	for i, p := range in.Proxies {
-		for name, value := range digestSettings[i] {
-			lab.Must(in.t, p.Exec(ctx, fmt.Sprintf("SET %s = '%s'", name, value)))
-		}
+		lab.Must(in.t, p.Exec(ctx, setVariables(digestSettings[i])...))
 	}
 	other := lab.ProxyServer{Hostgroup: otherHostgroup, Addr: in.other.Addr}
 	for _, s := range append(fleet.Routed(in.DB.Primary(), in.DB.Servers), other) {
