@@ -40,7 +40,7 @@ func adviseStateless(f *Facts, found *hits) {
 }
 
 func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
-	for _, name := range p.StatelessUsers {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(p.StatelessUsers))) {
 		if !slices.ContainsFunc(p.Users, func(u User) bool { return u.Name == name }) {
 			add(diagnostics.Warning, "", "Correct the name, or remove it.",
 				"proxysql.stateless_users names %s, which is not an active user of this proxy", name)
@@ -52,7 +52,7 @@ func checkDeclaration(f *Facts, _ *Node, p *Proxy, add proxyAdder) {
 		}
 	}
 	const stays = "a switchover disconnects the sessions of stateless users that insert rows, because "
-	const testConnections = "Use a pool that tests connections, or remove the cause."
+	const testConnections = "Use a pool that tests connections, or see docs/reference/proxysql.md#stateless-users."
 	if p.WhyInsertsStay != "" {
 		add(diagnostics.Hint, "", testConnections, stays+"%s", p.WhyInsertsStay)
 	}

@@ -58,6 +58,7 @@ type Admin struct {
 	ruleChecked time.Time // when the query rules were last checked
 	testedLogin testedLogin
 	stateUse    map[string]diagnostics.StateUse // by user
+	mayPostpone bool                            // the present statements can wait for a route or a fence
 	keptRules   Rules                           // the choices at the last check of the query rules
 	temporary   temporaryChanges
 
@@ -220,8 +221,8 @@ func (a *Admin) drop() {
 // query runs a SELECT and returns its rows as text, NULL as "". Each row has at least the given
 // number of columns.
 func (a *Admin) query(ctx context.Context, columns int, st statement) ([][]string, error) {
-	if a.conn == nil {
-		return nil, a.explain(st.name, errNoConnection)
+	if err := a.checkConnection(st); err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
@@ -246,8 +247,8 @@ func (a *Admin) exec(ctx context.Context, list ...statement) error {
 }
 
 func (a *Admin) execOne(ctx context.Context, st statement) error {
-	if a.conn == nil {
-		return a.explain(st.name, errNoConnection)
+	if err := a.checkConnection(st); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.Timeout)
 	defer cancel()
@@ -259,6 +260,19 @@ func (a *Admin) execOne(ctx context.Context, st statement) error {
 	a.log.Debug("admin statement", "statement", st.name, "took", time.Since(start))
 	return nil
 }
+
+// checkConnection returns why a statement must not be sent.
+func (a *Admin) checkConnection(st statement) error {
+	if a.conn == nil {
+		return a.explain(st.name, errNoConnection)
+	}
+	if a.mayPostpone && a.isWaiting((*task).isUrgent) {
+		return errPostponed
+	}
+	return nil
+}
+
+var errPostponed = errors.New("a route or a fence is waiting")
 
 // accessDenied is the error of a refused login. ProxySQL also uses it for invalid statements.
 const accessDenied = 1045

@@ -18,7 +18,9 @@ import (
 const (
 	extendedList = "mysql-show_processlist_extended"
 	// extendedFor is how long the extended list stays on after its last use.
-	extendedFor = 3 * time.Second
+	extendedFor = 10 * time.Second
+	// extendedCost is how many times as long it takes for each session.
+	extendedCost = 20
 	// mostExtended is the highest number of clients with which Remora turns it on.
 	mostExtended = 1000
 	// mostListed limits a list of connections, which begins with those that have a lock.
@@ -135,13 +137,16 @@ func unlisted(used map[int]int, list []connection) map[int]int {
 // readConnections lists the connections that sessions have, and counts by hostgroup those that
 // ProxySQL does not show.
 func (a *Admin) readConnections(ctx context.Context, in scope) (list []connection, hidden map[int]int, err error) {
+	began := time.Now()
 	before, err := a.countConnections(ctx, in)
 	if err != nil || len(before) == 0 {
 		return nil, nil, err
 	}
+	anyQuery := time.Since(began)
 	if list, err = a.listConnections(ctx, in); err != nil {
 		return nil, nil, err
 	}
+	forSessions := time.Since(began) - 2*anyQuery
 	if len(list) > 0 && len(list) < mostListed && list[0].isExtended {
 		a.temporary.listedAt = time.Now()
 		return list, nil, nil
@@ -157,6 +162,9 @@ func (a *Admin) readConnections(ctx context.Context, in scope) (list []connectio
 	hasUnknownReason := func(c connection) bool { return c.isIdle && !c.isNeverShared }
 	if len(hidden) == 0 && !slices.ContainsFunc(list, hasUnknownReason) {
 		return list, nil, nil
+	}
+	if forSessions*extendedCost > a.cfg.Timeout { // the admin interface would seem to hang
+		return list, hidden, nil
 	}
 	if isOn, err := a.extendList(ctx); err != nil || !isOn {
 		return list, hidden, err

@@ -58,6 +58,7 @@ func TestAReadHidesNoConnectionToTheWriter(t *testing.T) {
 		}
 		b.admin.temporary.listedAt = time.Time{}
 		b.allowMoves(t, "main", false, false)
+		b.checkNow(t)
 		wantText(t, "the variable afterwards", variables(t, b.Proxy)[extendedList], "0")
 	})
 }

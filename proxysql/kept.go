@@ -44,9 +44,13 @@ func (a *Admin) pinnedSessions(ctx context.Context, longLocks []int) ([]diagnost
 		if why == "" || (c.hasLock() && !slices.Contains(longLocks, c.session)) {
 			continue
 		}
+		isDeclared := slices.Contains(a.rules().StatelessUsers, c.User)
+		if isDeclared && c.flags == 0 && whyInsertsStay != "" {
+			why += "; its declaration has no effect on that, because " + whyInsertsStay
+		}
 		list = append(list, diagnostics.PinnedSessions{User: c.User, Client: c.client, Hostgroup: c.hostgroup, Server: c.server,
 			Reason: why, Count: 1, HasLock: c.hasLock(), MayBeReleased: c.flags == 0 && whyInsertsStay == "",
-			MayGain: mayGain && !slices.Contains(a.rules().StatelessUsers, c.User)})
+			MayGain: mayGain && !isDeclared})
 	}
 	list = diagnostics.MergeSessions(list)
 	hasLock := func(s diagnostics.PinnedSessions) bool { return s.HasLock }

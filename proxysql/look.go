@@ -2,6 +2,7 @@ package proxysql
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -56,6 +57,9 @@ func (a *Admin) lookAll(ctx context.Context, tasks []*task) error {
 	if asked && !a.hasManyChanges() {
 		if err := a.check(ctx, changes); err != nil {
 			return err
+		}
+		if a.cfg.Rules != nil && !slices.ContainsFunc(tasks, (*task).isUrgent) {
+			a.checkOwnSettings(ctx, changes)
 		}
 	}
 	a.setUp(ctx, tasks)
@@ -120,14 +124,8 @@ func (a *Admin) check(ctx context.Context, mayChange bool) error {
 			return err
 		}
 	}
-	if err := a.readExperience(ctx); err != nil {
+	if err := a.readExperience(ctx); err != nil || !mayChange {
 		return err
-	}
-	if a.cfg.Rules != nil {
-		a.checkOwnSettings(ctx, mayChange)
-	}
-	if !mayChange {
-		return nil
 	}
 	if err := a.noteForwarding(ctx); err != nil {
 		a.log.Warn("fast forward not checked", "error", err)
@@ -137,17 +135,23 @@ func (a *Admin) check(ctx context.Context, mayChange bool) error {
 
 // checkOwnSettings keeps Remora's query rules, and ends its temporary changes. It also looks for
 // those that it does not expect: a person can save them during a switchover, and load them later.
+//
+// That can outlast the caller, who then finds ProxySQL busy. It stops for a route or a fence.
 func (a *Admin) checkOwnSettings(ctx context.Context, isManaged bool) {
+	ctx, a.mayPostpone = context.WithoutCancel(ctx), true
+	defer func() { a.mayPostpone = false }()
 	rules := a.cfg.Rules()
 	isDue := isManaged && (time.Since(a.ruleChecked) > checkRule || !slices.Equal(rules.StatelessUsers, a.keptRules.StatelessUsers))
 	if isDue {
 		a.ruleChecked, a.keptRules = time.Now(), rules
-		if err := a.keepRules(ctx, rules); err != nil {
+		if err := a.keepRules(ctx, rules); errors.Is(err, errPostponed) {
+			a.ruleChecked = time.Time{}
+		} else if err != nil {
 			a.log.Warn("query rules not adjusted", "error", err)
 		}
 	}
 	if isDue || a.temporary.isDue() {
-		if err := a.endTemporary(ctx); err != nil {
+		if err := a.endTemporary(ctx); err != nil && !errors.Is(err, errPostponed) {
 			a.log.Warn("temporary change not ended", "error", err)
 		}
 	}

@@ -47,10 +47,10 @@ func (a *Admin) AllowSessionMoves(ctx context.Context, cluster string, on bool) 
 	}
 	defer end()
 	if !on {
-		if !t.switching[cluster] {
-			return t.areInsertsReleased, nil
-		}
 		delete(t.switching, cluster)
+		if !t.areInsertsReleased { // the periodic check ends the rest
+			return false, nil
+		}
 		err := a.endTemporary(ctx)
 		return t.areInsertsReleased, err
 	}

@@ -22,7 +22,7 @@ func (b *bench) checkNow(t *testing.T) {
 	must(t, err)
 	defer end()
 	b.admin.ruleChecked = time.Time{}
-	must(t, b.admin.check(within(t), true))
+	b.admin.checkOwnSettings(within(t), true)
 }
 
 func (b *bench) allowMoves(t *testing.T, cluster string, on, want bool) {

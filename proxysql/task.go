@@ -151,7 +151,7 @@ func (a *Admin) gather() {
 		if len(a.warned) < manyChanges { // it has an entry for each cluster
 			return
 		}
-		wait, isUrgent = routineGather, func(t *task) bool { return t.apply || t.isFence() }
+		wait, isUrgent = routineGather, (*task).isUrgent
 	}
 	a.mu.Lock()
 	oldest := slices.MinFunc(a.waiting, func(x, y *task) int { return x.asked.Compare(y.asked) })
@@ -182,6 +182,8 @@ func (a *Admin) postponesCheck(cluster string) bool {
 	defer a.mu.Unlock()
 	return a.applying.Load() >= manyChanges && time.Since(a.readAt[cluster]) < maxPostponed
 }
+
+func (t *task) isUrgent() bool { return t.apply || t.isFence() }
 
 func (t *task) isFence() bool { return t.kind == fencing || (t.kind == ending && !t.apply) }
 

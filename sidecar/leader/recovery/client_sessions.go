@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -66,6 +67,10 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients 
 		programs = p.storedPrograms(ctx, primary)
 	}
 	pinned = slices.DeleteFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayBeReleased && !programs.ForbidRelease() })
+	for n, s := range pinned {
+		pinned[n].Reason += phrase.When(s.MayBeReleased, "; its declaration has no effect on that, because a stored program "+
+			"or view may not be stateless")
+	}
 	c := Clients{Disconnects: diagnostics.MergeSessions(pinned), Transactions: transactions}
 	for _, s := range c.Disconnects {
 		switch { // the work under a lock would continue on another connection without it
