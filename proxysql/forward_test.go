@@ -45,7 +45,7 @@ func TestASwitchoverDoesNotWaitForASessionInFastForward(t *testing.T) {
 		sqlExec(t, b.Proxy, "UPDATE mysql_users SET fast_forward = 1", "LOAD MYSQL USERS TO RUNTIME")
 		openClient(t, b).exec(t, "DO 1")
 		sqlExec(t, b.Proxy, withoutFastForward...)
-		if list, err := b.admin.AttachedSessions(within(t), tens); err != nil || len(list) > 0 {
+		if list, err := b.admin.AttachedSessions(within(t), tens); err != nil || len(list) != 1 || !list[0].IsKept {
 			t.Errorf("%v, %v", list, err)
 		}
 	})
