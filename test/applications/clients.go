@@ -30,8 +30,8 @@ type client struct {
 	name string
 	// state is what the session holds that no proxy can move; empty: none, and it should see no
 	// error.
-	state         string
-	readsInsertID bool // in a later statement
+	state      string
+	isStateful bool // it reads what an earlier statement has left in its connection
 	// run writes until ctx ends, and reports each write.
 	run func(ctx context.Context, at target, tell func(write)) error
 }
@@ -70,7 +70,7 @@ func clients() []client {
 			at.options = "?tls=skip-verify"
 			return pooled(transaction)(ctx, at, tell)
 		}},
-		{name: "Go LAST_INSERT_ID()", readsInsertID: true, run: pooled(onOneSession(insertID))},
+		{name: "Go LAST_INSERT_ID()", isStateful: true, run: pooled(onOneSession(insertID))},
 		{name: "Go session variables", run: pooled(onOneSession(sessionVariable))},
 		{name: "Go reads from replicas", run: pooled(splitReads)},
 		{name: "Go transactions that rest after BEGIN", run: pooled(lateStatement)},
@@ -78,7 +78,8 @@ func clients() []client {
 		{name: "Go ALTER TABLE", run: pooled(alter)},
 		{name: "Go transactions of 2 s", run: pooled(batch)},
 		{name: "temporary table", state: "temporary table", run: kept("CREATE TEMPORARY TABLE t (id INT)")},
-		{name: "GET_LOCK", state: "GET_LOCK", run: kept("SELECT GET_LOCK(CONCAT('l', CONNECTION_ID()), 1)")},
+		{name: "GET_LOCK", state: "GET_LOCK", isStateful: true,
+			run: kept("SELECT GET_LOCK(CONCAT('l', CONNECTION_ID()), 1)")},
 		{name: "user variable", state: "user variable", run: kept("SET @tenant = 7")},
 	}
 }

@@ -215,7 +215,7 @@ func allWrite(ctx context.Context, tallies []*tally) error {
 }
 
 func chosen(opts Options) []client {
-	list := slices.DeleteFunc(clients(), func(c client) bool { return opts.IsStateless && c.readsInsertID })
+	list := slices.DeleteFunc(clients(), func(c client) bool { return opts.IsStateless && c.isStateful })
 	if len(opts.Only) == 0 {
 		return list
 	}
