@@ -3944,8 +3944,8 @@ export interface components {
             /** @description HasLock is true if the sessions hold an advisory lock (GET_LOCK). */
             has_lock?: boolean;
             /**
-             * @description IsHidden is true for connections that ProxySQL's process list does not show. Their account, their
-             *     client and their locks are unknown.
+             * @description IsHidden is true for connections that ProxySQL's process list does not show. Their account,
+             *     their client and their locks are unknown.
              */
             is_hidden?: boolean;
             /**
@@ -3953,6 +3953,11 @@ export interface components {
              *     proxysql.stateless_users.
              */
             may_gain?: boolean;
+            /**
+             * @description MayBeReleased is true if the proxy lets these sessions move, unless a stored program forbids it.
+             *     Only a proxy sets it, for the leader.
+             */
+            may_be_released?: boolean;
             /** @description State is what Remora has counted for the account. Only a proxy sets it, for the leader. */
             state?: components["schemas"]["DoctorStateUse"];
         };
@@ -5809,7 +5814,7 @@ export interface components {
             disconnects?: components["schemas"]["DoctorPinnedSessions"][];
             /**
              * @description Stateless has a sentence for each user whose sessions might pass without a disconnect if it were
-             *     in proxysql.stateless_users. Only a dry run sets this field.
+             *     in proxysql.stateless_users, and one for what that requires. Only a dry run sets this field.
              */
             stateless?: string[];
             /**
