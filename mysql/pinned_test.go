@@ -55,7 +55,7 @@ func TestAPinnedSessionIsEndedBeforeReadOnly(t *testing.T) {
 	must(t, pinned.QueryRowContext(testContext(t), "SELECT CONNECTION_ID()").Scan(&id))
 	do(t, other, "START TRANSACTION") // the step waits for it
 	do(t, other, "INSERT INTO lab.writes VALUES (1, 1)")
-	step := model.Step{Kind: model.SetReadOnly, Target: addr(s), GracePeriod: topology.Duration(actLimit), Limits: careful}
+	step := model.Step{Kind: model.SetReadOnly, Target: addr(s), GracePeriod: actLimit, Limits: careful}
 	step.Limits.Attached = []topology.Connection{{User: lab.AppUser.Name, ID: id}}
 	done, all := make(chan error, 1), servers(t, testConfig())
 	go func() { done <- all.Do(testContext(t), step) }()

@@ -66,7 +66,9 @@ func (p *Preparer) ClientsOf(ctx context.Context, s *topology.Snapshot) Clients 
 	if slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayGain || s.MayBeReleased }) {
 		programs = p.storedPrograms(ctx, primary)
 	}
-	pinned = slices.DeleteFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayBeReleased && !programs.ForbidRelease() })
+	if !programs.ForbidRelease() {
+		pinned = slices.DeleteFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.MayBeReleased })
+	}
 	for n, s := range pinned {
 		pinned[n].Reason += phrase.When(s.MayBeReleased, "; its declaration has no effect on that, because a stored program "+
 			"or view may not be stateless")
