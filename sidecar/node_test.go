@@ -143,10 +143,10 @@ func TestAPausedProxyWaitsForTransactions(t *testing.T) {
 		proxy       busyProxy
 		least, most time.Duration
 	}{
-		"none":                     {busyProxy{}, 0, 0},
-		"one for 0.3 s":            {busyProxy{rests: 300 * time.Millisecond}, 300 * time.Millisecond, 310 * time.Millisecond},
-		"one for an hour":          {busyProxy{rests: time.Hour}, time.Second, 1010 * time.Millisecond},
-		"sessions stay after work": {busyProxy{refuses: true, rests: time.Hour}, 0, 0},
+		"none":                   {busyProxy{}, 0, 0},
+		"one for 0.3 s":          {busyProxy{rests: 300 * time.Millisecond}, 300 * time.Millisecond, 310 * time.Millisecond},
+		"one for an hour":        {busyProxy{rests: time.Hour}, time.Second, 1010 * time.Millisecond},
+		"perhaps only an insert": {busyProxy{refuses: true, rests: time.Hour}, 200 * time.Millisecond, 210 * time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -120,7 +120,8 @@ func (c *client) disconnect() {
 
 // play ends a round at its first error or wrong answer.
 func (c *client) play(ctx context.Context) (r round) {
-	if r.err = c.connect(ctx); r.err != nil {
+	r.err = c.connect(ctx)
+	if r.err != nil {
 		return r
 	}
 	n := numbers.Add(1)
@@ -130,7 +131,8 @@ func (c *client) play(ctx context.Context) (r round) {
 		if i > 0 {
 			pause(ctx.Done(), c.gap)
 		}
-		if r.err = c.take(ctx, st, &r); r.err != nil || r.wrong != "" {
+		r.err = c.take(ctx, st, &r)
+		if r.err != nil || r.wrong != "" {
 			return r
 		}
 		r.done++
