@@ -16,7 +16,7 @@ import (
 // A field or a value that is added after a release belongs to a [Feature] of a higher Version. The
 // leader commits nothing of it before an operator has upgraded the fleet. Until then, the previous
 // release can read everything, and [State.Apply] must give the same results as there.
-const Version = 2
+const Version = 3
 
 // ErrNewerVersion reports that the data need a newer version of Remora. The files stay unchanged,
 // so that the newer version can still read them.

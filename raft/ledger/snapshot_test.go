@@ -64,7 +64,7 @@ func TestASnapshotOfNodesWithoutSettingsIsRead(t *testing.T) {
 
 func TestDecodeRefuses(t *testing.T) {
 	for name, tc := range map[string]struct{ document, want string }{
-		"a newer version":        {`{"version":3,"index":7,"galaxies":{}}`, "the ledger has format version 3, but this binary supports versions up to 2; the data was written by a newer version of Remora"},
+		"a newer version":        {`{"version":4,"index":7,"galaxies":{}}`, "the ledger has format version 4, but this binary supports versions up to 3; the data was written by a newer version of Remora"},
 		"no version":             {`{"nodes":{},"clusters":{}}`, "cannot decode the ledger: invalid version 0"},
 		"an unknown field":       {`{"version":1,"index":7,"nodes":{},"clusters":{},"galaxies":{}}`, `cannot decode the ledger: json: unknown field "galaxies"`},
 		"an incomplete document": {`{"version":1,"ind`, "cannot decode the ledger: unexpected end of JSON input"},

@@ -12,8 +12,8 @@ import (
 
 const (
 	// previousRelease runs in one fleet with this version.
-	previousRelease = "c39fbaf190b7d726c1c0667fc990779cc5dfa9e3"
-	previousFormat  = 1
+	previousRelease = "2909f6cf28245d8a6e5a492dd570f27ed7c0a146"
+	previousFormat  = 2
 	// oldestRelease has written the oldest data that this version reads.
 	oldestRelease = "51d0e16abcc4dd0307c17a67f6c87898578a68af"
 )

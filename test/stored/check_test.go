@@ -32,8 +32,9 @@ func TestConfigCheckSaysWhetherTheDataOpen(t *testing.T) {
 		isRunning              bool
 		warning, problem       string
 	}{
-		"previous release":          {sample: "c39fbaf1"},
-		"previous release, running": {sample: "c39fbaf1", isRunning: true},
+		"previous release":          {sample: "5fe99f0a"},
+		"previous release, running": {sample: "5fe99f0a", isRunning: true},
+		"format 1":                  {sample: "c39fbaf1"},
 		"oldest release":            {sample: "51d0e16a", warning: "Stop the sidecars on all nodes"},
 		"oldest release, running":   {sample: "51d0e16a", isRunning: true, problem: "Stop the sidecars on all nodes"},
 		"open operation":            {sample: "51d0e16a-open", problem: "remora operation cancel"},
