@@ -7,9 +7,10 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -61,7 +62,7 @@ func (c *Cluster) findRisks(nodes []Node) {
 	isFromLeader := func(r model.Risk) bool {
 		return slices.Contains([]string{condition.Acknowledger, condition.Doubted, condition.BinlogFilters}, r.Condition)
 	}
-	c.risks = append(slices.DeleteFunc(condition.Risks(c.assessed), isFromLeader),
+	c.risks = append(slices.DeleteFunc(c.assessed.Risks(), isFromLeader),
 		xslices.Filter(c.Readiness.Risks, isFromLeader)...)
 }
 
@@ -130,7 +131,7 @@ func (c *Cluster) report(r model.Risk, advise adviser, add adder) {
 	h := add(diagnostics.Error, "", "%s", r.Message)
 	h.isRisk = true
 	advise(c, s, r, h)
-	if x, ok := condition.ExceptionFor(r); ok && h.severity == diagnostics.Error {
+	if x, ok := assess.ExceptionFor(r); ok && h.severity == diagnostics.Error {
 		h.advice.Text = strings.TrimSpace(fmt.Sprintf("%s To accept the risk instead, add `{condition: %s, name: %q}` to "+
 			"`exceptions` in the policy, and run `remora config apply`.", h.advice.Text, x.Condition, x.Name))
 	}
@@ -184,7 +185,7 @@ func adviseSyncing(c *Cluster, s *Server, r model.Risk, h *hit) {
 		h.advice.Text = "Set both to 1."
 		return
 	}
-	canBeKept := slices.ContainsFunc(condition.KeptSyncing(c.assessed, c.assessed.Server(s.Addr)),
+	canBeKept := slices.ContainsFunc(c.assessed.KeptSyncing(c.assessed.Server(s.Addr)),
 		func(x model.Setting) bool { return x.Name == r.Item })
 	h.advice.Text = s.optionFileAdvice()
 	switch {

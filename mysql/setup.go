@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/doctor"
-	conditions "github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
+	conditions "github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/accounts"

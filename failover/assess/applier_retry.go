@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -22,7 +23,7 @@ func (s *Server) IsRetryHarmless() bool {
 		return false
 	}
 	setup := s.Setup()
-	hasReadEngines := len(setup.Variables) > 0 && !slices.Contains(setup.Unread, model.ConditionTableEngine)
+	hasReadEngines := len(setup.Variables) > 0 && !slices.Contains(setup.Unread, condition.TableEngine)
 	return hasReadEngines && len(setup.OtherTables) == 0
 }
 

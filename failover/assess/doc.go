@@ -12,7 +12,8 @@
 //
 //   - semisync: Who acknowledges commits, and who may have acknowledged earlier ones?
 //   - fencing: Can an old primary still get or commit writes?
-//   - loss, guarantee: Which transactions has a primary lost, and which would a promotion lose?
+//   - loss, guarantee, exposure: What has a primary lost, and what would a promotion lose?
+//   - conditions: Where is a condition of the promises not met?
 //   - integrity: Does a server have the rows that its GTIDs claim?
 //   - doubts: Has a person's step, an error or a missing table put that in doubt?
 //   - divergence: What does only one server have, and has Remora saved it?
@@ -68,8 +69,8 @@
 //   - May this site open a server? SiteState.MayWrite
 //   - Which replica is promoted, with or without force? promotion.Choose
 //   - May a server become writable? guard.RefuseWritable
-//   - Does a failover keep every acknowledged transaction? Cluster.Guarantee
-//   - Are the conditions of the promises met? condition.Risks
+//   - What can a failover lose? Cluster.ExposureOf
+//   - Are the conditions of the promises met? Cluster.Risks
 //   - Which rules do not apply to a recovery? Intent.Waived
 //   - Is it a member of a group, and so left alone? Server.RefuseGroupMember
 //   - May a clone delete its data? Cluster.WhyLastCopy

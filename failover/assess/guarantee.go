@@ -8,11 +8,10 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Guarantee is the only answer to whether a failover to a server keeps every acknowledged
-// transaction, if it passes all rules. During a recovery it is at most that of the intent. The
+// Guarantee is the part of [Cluster.ExposureOf] that says whether the history of a server has every
+// acknowledged transaction. During a recovery it is at most that of the intent. The
 // server may be nil.
 func (c *Cluster) Guarantee(to *Server) model.Guarantee {
 	switch {
@@ -42,13 +41,13 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 		return reason.New("commits continue without a replica after a timeout")
 	case c.Policy.GTID != policy.GTIDStrict:
 		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
-	case c.Primary.BinlogFilters != "" || c.Primary.LogClosed:
+	case c.Primary.LogClosed:
 		return reason.New("the primary does not write every transaction to its binary log")
-	case c.Primary.MayLoseCommits:
-		return reason.New("the primary does not sync its commits to disk")
 	}
-	if p, ok := xslices.Find(c.Snapshot.Proxies, c.CanEndWaits); ok {
-		return reason.Newf("the proxy on %s kills statements, which can end the wait for a replica", p.Node)
+	for _, r := range c.risksOf(func(row Condition) bool { return row.harm == endsGuarantee }) {
+		if ConditionOf(r.Condition).endsGuaranteeOf(c.PrimaryAddr, r) {
+			return reason.New(describeRisk(r))
+		}
 	}
 	return nil
 }

@@ -22,14 +22,21 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 		return nil
 	}
 	to := c.Server(c.Intent.To)
+	isHandedOver := c.Intent.Kind == model.KindSwitchover && (!to.WasRead() || c.handedOver(to))
+	var doubts []string
+	if why := c.WhyDoubted(to); isHandedOver && why != nil {
+		doubts = []string{why.String()}
+	} else if !isHandedOver && to != nil {
+		doubts = c.ExposureOf(to).Doubts
+	}
 	var lost []model.LostPart
-	if why := c.WhyDoubted(to); why != nil {
-		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: why.String(), IsDoubt: true})
+	for _, doubt := range doubts {
+		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: doubt, IsDoubt: true})
 	}
 	if c.Intent.Positions {
 		return append(c.lossWithoutGTID(c.Intent), lost...)
 	}
-	if !to.WasRead() || (c.Intent.Kind == model.KindSwitchover && c.handedOver(to)) {
+	if !to.WasRead() || isHandedOver {
 		return lost
 	}
 	guarantee := c.Guarantee(to)
@@ -50,9 +57,6 @@ func (c *Cluster) LostTransactions() []model.LostPart {
 		lost = append(lost, part)
 	}
 	lost = append(lost, c.discardedTransactions(to)...)
-	if words := c.DescribeMissingRows(to.Addr, c.Intent.From); words != nil {
-		lost = append(lost, model.LostPart{Precision: model.LossPossible, Message: words.String()})
-	}
 	if unknown := c.unknownLoss(c.Intent); !unknown.IsZero() {
 		lost = append(lost, unknown)
 	}

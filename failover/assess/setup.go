@@ -11,6 +11,8 @@ func (s *Server) Setup() *model.ServerSetup {
 	return &model.ServerSetup{}
 }
 
+func (s *Server) wasTested() bool { return len(s.Setup().Variables) > 0 }
+
 // updateStart remembers an unsafe start until the next one.
 func updateStart(s *Server, r *model.Record) {
 	if s.Fresh() {

@@ -46,6 +46,7 @@ func (c *Cluster) updateRecords() {
 		c.updateOutsideAcks(c.Primary.Record)
 	}
 	c.clearAcks()
+	c.updateRisks()
 }
 
 func (c *Cluster) updatePrimary(r *model.Record) {

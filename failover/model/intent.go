@@ -95,6 +95,8 @@ type Origin struct {
 	FromBootID string `json:"from_boot_id,omitempty"`
 	// WasUnsynced is true if From did not sync its commits to disk before a failover.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
+	// Risks are the places where a condition of the promises was not met.
+	Risks []Risk `json:"risks,omitzero" feature:"risks"`
 	// IsInStandby is true if the cluster is a standby, so that no client writes to From.
 	IsInStandby bool `json:"is_in_standby,omitempty"`
 	// Positions is true if the replicas use file and offset instead of GTID. Anchor is the position

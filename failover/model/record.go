@@ -54,6 +54,8 @@ type Record struct {
 	StartedIdle bool `json:"started_idle,omitempty"`
 	// UnsafeStart is set if the present run of the server began with unsafe settings.
 	UnsafeStart UnsafeStart `json:"unsafe_start,omitzero" feature:"kept_settings"`
+	// Risks are the conditions that the server did not meet at its last test.
+	Risks []Risk `json:"risks,omitzero" feature:"risks"`
 	// Manual is what an operator's last move has left.
 	Manual ManualState `json:"manual,omitzero"`
 	// HasOldPassword is true if the server may still use an earlier replication password.

@@ -6,9 +6,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// ConditionTableEngine is the code of the condition that all tables use InnoDB.
-const ConditionTableEngine = "table_engine"
-
 // ServerSetup is the evidence for the conditions of the promises that no probe reads.
 type ServerSetup struct {
 	// BootID is the run of the server in which it was read.

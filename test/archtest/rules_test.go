@@ -20,6 +20,7 @@ var rules = []rule{
 	{pkg: "failover/model/policy", pure: true, imports: "failover/model/topology",
 		tests: "failover/explain/diagnosis test/scene"},
 	{pkg: "failover/model/reason", pure: true},
+	{pkg: "failover/model/condition", pure: true},
 	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
 	{pkg: "failover/model", pure: true, imports: "failover/model/advice failover/model/gtid failover/model/phrase " +
 		"failover/model/policy " +
@@ -29,7 +30,6 @@ var rules = []rule{
 		imports: "failover/model failover/model/phrase failover/model/topology failover/replication/promotion"},
 	{pkg: "failover/assess", pure: true, imports: model,
 		tests: "failover/replication/decision test/scene"},
-	{pkg: "failover/explain/condition", pure: true, imports: model + "failover/assess", tests: "test/scene"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair " +
 			"failover/routing test/scene"},
@@ -38,8 +38,7 @@ var rules = []rule{
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/replication/plan failover/replication/repair test/scene"},
 	{pkg: "failover/replication/repair", pure: true, imports: model +
-		"failover/assess failover/guard failover/replication/promotion " +
-		"failover/explain/condition",
+		"failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/routing test/scene"},
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
@@ -59,7 +58,7 @@ var rules = []rule{
 		pkg:  "failover/replication/decision",
 		pure: true,
 		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan " +
-			"failover/replication/promotion failover/replication/repair failover/replication/moves failover/explain/condition",
+			"failover/replication/promotion failover/replication/repair failover/replication/moves",
 		tests: "failover/routing test/scene",
 	},
 	{pkg: "failover/kind", pure: true,
@@ -75,7 +74,7 @@ var rules = []rule{
 		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis failover/explain/condition"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -123,7 +122,7 @@ var rules = []rule{
 	{pkg: "internal/metric", imports: "github.com/prometheus/client_model", tests: "github.com/prometheus/common"},
 	{
 		pkg: "mysql",
-		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog failover/explain/condition " +
+		imports: model + "api/diagnostics internal/async doctor mysql/login mysql/binlog " +
 			"mysql/accounts mysql/client mysql/dialect mysql/session mysql/sqltext",
 		tests: "mysql/probe test/endpoints test/fakeserver test/lab test/workload github.com/go-sql-driver/mysql " +
 			"github.com/go-mysql-org/go-mysql",
@@ -365,7 +364,7 @@ var rules = []rule{
 		pkg:     "test/fleet",
 		imports: model + "api httpapi/access doctor test/lab golang.org/x/sys",
 		tests: "api/diagnostics api/event failover/assess failover/replication/repair github.com/go-sql-driver/mysql " +
-			"github.com/go-zookeeper/zk gopkg.in/yaml.v3 failover/explain/condition github.com/go-mysql-org/go-mysql",
+			"github.com/go-zookeeper/zk gopkg.in/yaml.v3 github.com/go-mysql-org/go-mysql",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
@@ -408,7 +407,7 @@ var rules = []rule{
 
 // model is the packages that define the data of a cluster.
 const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
-	"failover/model/reason failover/model/topology failover/model/policy failover/model "
+	"failover/model/reason failover/model/topology failover/model/policy failover/model failover/model/condition "
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"

@@ -15,8 +15,9 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
-	"github.com/remora-ha/remora/failover/explain/condition"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
@@ -65,14 +66,14 @@ func TestEachConditionIsKeptOrChecked(t *testing.T) {
 	x.awaitReadiness("without loss: the policy accepts the risk of lab.cache")
 
 	breaches := x.breaches()
-	for _, row := range condition.Table {
+	for _, row := range assess.Conditions {
 		b, exists := breaches[row.Code]
 		switch {
-		case row.Kind == condition.Unknowable, row.Code == condition.BinlogEngine: // no lab has MariaDB 12.3
+		case row.Kind == assess.Unknowable, row.Code == condition.BinlogEngine: // no lab has MariaDB 12.3
 		case !exists:
 			t.Errorf("no test breaks %s", row.Code)
 		case b.only != "" && b.only != x.primary.Flavor():
-		case row.Kind == condition.Kept:
+		case row.Kind == assess.Kept:
 			x.step(row.Code, func() {
 				b.do()
 				x.awaitRestored(b)

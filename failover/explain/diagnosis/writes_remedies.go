@@ -241,14 +241,14 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			cost = phrase.Sentence(r.Effect) + " " + cost
 		}
 	}
-	guarantee := c.Guarantee(to.Server)
+	exposure := c.ExposureOf(to.Server)
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != nil: // so the failover is no remedy that can simply be run
 		return []advice.Action{read(missingRowsPage, to.Addr).
 			Saying("check why %s. Force a failover to it only if no application needs that data. %s", lacks, cost)}
-	case to.Doubt != nil:
-		cost = phrase.Sentence(to.Doubt.String()) + " " + cost
-	case guarantee.Holds && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
+	case len(exposure.Doubts) > 0:
+		cost = phrase.Sentence(exposure.Doubts[0]) + " " + cost
+	case exposure.IsLossless() && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
 	return []advice.Action{a.Saying("%s", cost)}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -116,20 +115,9 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 	if ch.Best == nil {
 		return nil
 	}
-	loss := ch.ExpectedLoss(catalogue.Waiving(c.Guarantee(ch.Best.Server), model.Waived{}.With(refusals...)))
-	for _, part := range condition.PossibleLoss(c, ch.Best.Server) {
-		loss = append(loss, part.Message)
-	}
-	return loss
-}
-
-// Loss returns what the open recovery has lost, or may have.
-func Loss(c *assess.Cluster) []model.LostPart {
-	to := c.Server(c.Intent.To)
-	if c.Intent.Kind != model.KindFailover || to == nil {
-		return c.LostTransactions()
-	}
-	return append(c.LostTransactions(), condition.PossibleLoss(c, to)...)
+	e := c.ExposureOf(ch.Best.Server)
+	e.Guarantee = catalogue.Waiving(e.Guarantee, model.Waived{}.With(refusals...))
+	return ch.ExpectedLoss(e)
 }
 
 // refuseReplacing returns the reasons why a failover of this primary needs force, whatever the
@@ -189,7 +177,8 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 		Course: model.Course{LackingErrant: c.LackingErrant(ch.Best.Addr)},
 		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Stopped: stoppedReplicas(c),
 			Positions: !c.UsesGTID, IsInStandby: c.Site.State == model.SiteStandby,
-			OutsideSources: c.OutsideSources(), Settings: manualSettings(c), Strangers: c.StrangersOf(c.Primary)},
+			OutsideSources: c.OutsideSources(), Settings: manualSettings(c), Strangers: c.StrangersOf(c.Primary),
+			Risks: c.OpenRisks()},
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -126,14 +125,14 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 }
 
 func keptSyncing() model.ManageChange {
-	return model.ManageChange{Node: "each server", Description: condition.SyncingIsKept}
+	return model.ManageChange{Node: "each server", Description: assess.SyncingIsKept}
 }
 
 // PlanConsent describes what changes in a managed cluster when Remora may keep its settings.
 func PlanConsent(c *assess.Cluster) model.ManagePlan {
 	t := model.ManagePlan{Refusals: []model.Refusal{}, Warnings: []string{}}
 	for _, s := range c.Servers {
-		for _, set := range condition.KeptSyncing(c, s) {
+		for _, set := range c.KeptSyncing(s) {
 			t.Changes = append(t.Changes, model.ManageChange{Node: string(s.Addr), Description: set.Statement()})
 		}
 	}
@@ -190,7 +189,7 @@ func Leftovers(c *assess.Cluster) []string {
 			"acknowledges them.", c.PrimaryAddr))
 	}
 	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
-		list = append(list, condition.SyncingStays)
+		list = append(list, assess.SyncingStays)
 	}
 	return append(list, LeftInStores(c)...)
 }

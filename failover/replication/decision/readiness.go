@@ -8,7 +8,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -32,7 +31,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	case !c.Primary.WasRead() && c.Reach(c.PrimaryAddr) == topology.Unclear:
 		return model.NewReadiness(model.ReadinessUnknown, "no sidecar has read the primary yet")
 	}
-	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended), risks: condition.Risks(c)}
+	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
 		return t.HasProblem() || !t.Preflight.At.IsZero()
 	})
@@ -59,7 +58,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	catalogue.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
-	r.Risks = x.risks
+	r.Risks = c.Risks()
 	if r.IsReady() {
 		r.Evidence = append(x.evidence, describeProxies(c)...)
 	}
@@ -78,7 +77,6 @@ type preflight struct {
 	outage    model.Estimate
 	testedAt  time.Time // zero: a server of the plan has not been tested
 	obstacles []model.Refusal
-	risks     []model.Risk
 	warnings  []string
 	evidence  []string
 }
@@ -96,7 +94,7 @@ func (x *preflight) result() model.Readiness {
 	if why := x.whyApplierIsUnproved(); why != nil {
 		return model.NewReadiness(model.ReadinessUnknown, why.String())
 	}
-	return condition.Readiness(x.Cluster, x.risks, x.Server(x.target))
+	return x.Readiness(x.Server(x.target))
 }
 
 func (x *preflight) add(list ...model.Refusal) {
@@ -127,9 +125,6 @@ func (x *preflight) tryPlan() {
 		} else {
 			x.add(r)
 		}
-	}
-	if lacks := x.DescribeMissingDatabases(x.target); lacks != nil {
-		x.warnings = append(x.warnings, lacks.String())
 	}
 	x.compareRights()
 	x.findStoppedAppliers()

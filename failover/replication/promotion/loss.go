@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
@@ -44,27 +43,11 @@ func (ch *Choice) wouldLose() {
 	}
 }
 
-// suspectedLoss describes the transactions of replicas, the databases and the rows that the chosen
-// candidate lacks or may lack.
-func (ch *Choice) suspectedLoss() []string {
-	loss := slices.Clone(ch.lost)
-	if lacks := ch.DescribeMissingDatabases(ch.Best.Addr); lacks != nil {
-		loss = append(loss, lacks.String())
-	}
-	if ch.Best.Doubt != nil {
-		loss = append(loss, ch.Best.Doubt.String())
-	}
-	if words := ch.DescribeMissingRows(ch.Best.Addr, ch.PrimaryAddr); words != nil {
-		loss = append(loss, words.String())
-	}
-	return loss
-}
-
-// ExpectedLoss describes what a failover with a guarantee would lose. Unless that holds, this
+// ExpectedLoss describes what a failover with an exposure would lose. Without its guarantee, this
 // includes the transactions that only the old primary has, as far as they are known.
-func (ch *Choice) ExpectedLoss(g model.Guarantee) []string {
-	loss := ch.suspectedLoss()
-	if g.Holds {
+func (ch *Choice) ExpectedLoss(e assess.Exposure) []string {
+	loss := slices.Concat(ch.lost, e.Doubts)
+	if e.Guarantee.Holds {
 		return loss
 	}
 	if !ch.Primary.WasRead() {

@@ -2,7 +2,6 @@ package repair
 
 import (
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
 )
 
@@ -16,8 +15,8 @@ func keepSyncing(c *assess.Cluster) (steps []model.Step) {
 		if !s.Fresh() || (s == c.Primary && !s.IsWritableOrTop()) {
 			continue
 		}
-		step := model.Step{Kind: model.RestoreSyncing, Target: s.Addr, Settings: condition.KeptSyncing(c, s),
-			Reason: condition.WhySyncing(s)}
+		step := model.Step{Kind: model.RestoreSyncing, Target: s.Addr, Settings: c.KeptSyncing(s),
+			Reason: assess.WhySyncing(s)}
 		if len(step.Settings) > 0 && !awaitsTest(c, step) {
 			steps = append(steps, step)
 		}

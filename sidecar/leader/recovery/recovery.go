@@ -16,7 +16,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
@@ -277,7 +276,7 @@ func (r *Recovery) CommandOf(c *assess.Cluster, step model.Step, steps []model.S
 	case model.Conclude:
 		cmd.Conclude = &ledger.Conclude{
 			Cluster: r.Cluster, IntentID: id, Outcome: model.Succeeded, To: c.Intent.To, Steps: steps,
-			Lost:            decision.Loss(c),
+			Lost:            c.LostTransactions(),
 			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: hookrun.DueHooks(c.Input, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
 			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),

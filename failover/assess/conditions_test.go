@@ -1,4 +1,4 @@
-package condition_test
+package assess_test
 
 import (
 	"fmt"
@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/condition"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -19,12 +20,12 @@ import (
 )
 
 func TestTheDocumentationHasTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/internals/guarantees.md")
+	page, err := os.ReadFile("../../docs/internals/guarantees.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := regexp.MustCompile("(?m)^\\| `\\w+` \\| [\\d, ]+ \\| [a-z ]+ \\|").FindAllString(string(page), -1)
-	want := xslices.Map(condition.Table, func(x condition.Condition) string {
+	want := xslices.Map(assess.Conditions, func(x assess.Condition) string {
 		return fmt.Sprintf("| `%s` | %s | %s |", x.Code, xslices.Join(x.Promises, ", ", strconv.Itoa), x.Kind)
 	})
 	if !slices.Equal(rows, want) {
@@ -33,13 +34,13 @@ func TestTheDocumentationHasTheTable(t *testing.T) {
 }
 
 func TestEachRiskHasACheck(t *testing.T) {
-	for _, x := range condition.Table {
+	for _, x := range assess.Conditions {
 		if isReported := x.Danger != ""; isReported != (catalogue.OfCheck(x.Code).Check != "") {
 			t.Errorf("%s needs either both a danger and a check of the doctor, or neither", x.Code)
 		}
 	}
 	for _, code := range policy.AcceptableConditions {
-		if condition.Of(code).Danger == "" {
+		if assess.ConditionOf(code).Danger == "" {
 			t.Errorf("the policy accepts %s, which is never reported", code)
 		}
 	}
@@ -91,7 +92,7 @@ func TestWhatTheReadinessSays(t *testing.T) {
 			"loss: Remora could not"},
 	} {
 		c := tt.b.Assessed()
-		got := condition.Readiness(c, condition.Risks(c), c.Server(scene.At("c"))).Message
+		got := c.Readiness(c.Server(scene.At("c"))).Message
 		if !regexp.MustCompile(tt.want).MatchString(got) {
 			t.Errorf("%s: %q does not match %q", name, got, tt.want)
 		}
@@ -103,7 +104,7 @@ func TestAsyncAcceptsOnlyWhatSemiSyncNeeds(t *testing.T) {
 	b.Case.Policy.Durability = policy.Async
 	read(b, "a", model.ServerSetup{Privileged: []model.PrivilegedAccount{{User: "app", Host: "%", Privilege: "SUPER"}},
 		OtherTables: []model.TableEngine{{Database: "shop", Table: "t", Engine: "Aria"}}})
-	if risks := condition.Risks(b.Assessed()); len(risks) != 1 || risks[0].Condition != condition.PrivilegedAccount {
+	if risks := b.Assessed().Risks(); len(risks) != 1 || risks[0].Condition != condition.PrivilegedAccount {
 		t.Errorf("%+v", risks)
 	}
 }
@@ -113,8 +114,40 @@ func TestAFailoverWithAnotherEngineMayLoseRows(t *testing.T) {
 		c := read(scene.Three().SemiSync(1), name,
 			model.ServerSetup{OtherTables: []model.TableEngine{{Database: "shop", Table: "t", Engine: "MyISAM"}}}).Assessed()
 		to := c.Server(scene.At("b"))
-		if got := condition.PossibleLoss(c, to); len(got) != want || !c.Guarantee(to).Holds {
+		if got := c.ExposureOf(to).Doubts; len(got) != want || !c.Guarantee(to).Holds {
 			t.Errorf("with the table on %s: %+v, %+v", name, got, c.Guarantee(to))
+		}
+	}
+}
+
+// The readiness and the report of a failover answer the same question.
+func TestAFailoverReportsTheLossOfWhichTheReadinessHasWarned(t *testing.T) {
+	b := scene.Three().SemiSync(1)
+	for _, name := range []string{"a", "b", "c"} {
+		b.Inst(name).State.BinlogFormat = "STATEMENT"
+	}
+	c := b.Assessed()
+	to := c.Server(scene.At("b"))
+	ready := c.Readiness(to)
+	if ready.Level == model.ReadyWithLoss && c.Guarantee(to).Holds && len(c.ExposureOf(to).Doubts) == 0 {
+		t.Errorf("the readiness says %q, but a failover would report no loss", ready.Message)
+	}
+}
+
+func TestAnAcceptedRiskOfThePrimaryGivesWithoutLoss(t *testing.T) {
+	for code, change := range map[string]func(*topology.State){
+		condition.Durability:    func(st *topology.State) { st.MayLoseCommits = true },
+		condition.BinlogFilters: func(st *topology.State) { st.BinlogFilters = "binlog_ignore_db=scratch" },
+	} {
+		b := scene.Three().SemiSync(1).Policy(func(p *policy.Policy) {
+			p.Exceptions = []policy.Exception{{Condition: code, Name: "*"}}
+		})
+		for _, name := range []string{"a", "b", "c"} {
+			change(b.Inst(name).State)
+		}
+		c := b.Assessed()
+		if got := c.Readiness(c.Server(scene.At("b"))); got.Level != model.ReadyWithoutLoss {
+			t.Errorf("with an exception for %s: %s", code, got.Message)
 		}
 	}
 }

@@ -1,12 +1,12 @@
-package condition
+package assess
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -16,8 +16,8 @@ import (
 type reporter = func(item, format string, args ...any)
 
 // onServers examines the last reading of each server.
-func onServers(look func(*assess.Cluster, *assess.Server, reporter)) func(*assess.Cluster) []model.Risk {
-	return func(c *assess.Cluster) (list []model.Risk) {
+func onServers(look func(*Cluster, *Server, reporter)) func(*Cluster) []model.Risk {
+	return func(c *Cluster) (list []model.Risk) {
 		for _, s := range c.Servers {
 			if s.WasRead() && !s.IsGroupMember() {
 				look(c, s, func(item, format string, args ...any) {
@@ -31,26 +31,10 @@ func onServers(look func(*assess.Cluster, *assess.Server, reporter)) func(*asses
 
 // promisesNoLoss is false if a person has chosen `async`, which is an exception for all that only
 // semi-sync needs.
-func promisesNoLoss(c *assess.Cluster) bool { return c.Policy.Durability == policy.SemiSync }
-
-// IsOff reports whether the value of a server's variable means "off".
-func IsOff(value string) bool {
-	return slices.Contains([]string{"", "0", "OFF", "NO", "FALSE"}, strings.ToUpper(value))
-}
-
-// SemiSyncReplica are the names of the variable that lets a replica acknowledge.
-var SemiSyncReplica = []string{"rpl_semi_sync_replica_enabled", "rpl_semi_sync_slave_enabled"}
-
-// IsUnsafeAtStart reports whether a server must not start with a value.
-func IsUnsafeAtStart(name, value string) bool {
-	if name == "read_only" {
-		return IsOff(value)
-	}
-	return slices.Contains(SemiSyncReplica, name) && !IsOff(value)
-}
+func promisesNoLoss(c *Cluster) bool { return c.Policy.Durability == policy.SemiSync }
 
 // either returns the first of the variables that exists on a server.
-func either(s *assess.Server, names ...string) (name, value string) {
+func either(s *Server, names ...string) (name, value string) {
 	for _, name := range names {
 		if value, exists := s.Setup().Variables[name]; exists {
 			return name, value
@@ -59,7 +43,7 @@ func either(s *assess.Server, names ...string) (name, value string) {
 	return "", ""
 }
 
-func privileged(c *assess.Cluster, s *assess.Server, report reporter) {
+func privileged(c *Cluster, s *Server, report reporter) {
 	if s.HasSuperReadOnly() && (s.Writable() || s.SuperReadOnly) { // Remora closes MySQL with super_read_only
 		return
 	}
@@ -72,7 +56,7 @@ func privileged(c *assess.Cluster, s *assess.Server, report reporter) {
 	}
 }
 
-func isUsedByProxy(c *assess.Cluster, a model.PrivilegedAccount) bool {
+func isUsedByProxy(c *Cluster, a model.PrivilegedAccount) bool {
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		isForAll := a.IsPublic() && len(p.Users)+len(p.RuleUsers) > 0
 		return isForAll || slices.Contains(p.Users, a.User) || slices.Contains(p.RuleUsers, a.User)
@@ -80,11 +64,11 @@ func isUsedByProxy(c *assess.Cluster, a model.PrivilegedAccount) bool {
 }
 
 // isOnlyLocal reports whether the host of an account admits no connection to the server's address.
-func isOnlyLocal(s *assess.Server, host string) bool {
+func isOnlyLocal(s *Server, host string) bool {
 	isLoopback := func(host string) bool {
 		return host == "localhost" || host == "::1" || strings.HasPrefix(host, "127.")
 	}
-	isOnlySocket := host == "localhost" && !IsOff(s.Setup().Variables["skip_name_resolve"])
+	isOnlySocket := host == "localhost" && !condition.IsOff(s.Setup().Variables["skip_name_resolve"])
 	return isOnlySocket || (isLoopback(host) && !isLoopback(s.Addr.Host()))
 }
 
@@ -93,11 +77,11 @@ func accountNames(r model.Risk) []string {
 	return []string{r.Item, r.Item[:max(0, strings.LastIndexByte(r.Item, '@'))]}
 }
 
-func writableAtStart(_ *assess.Cluster, s *assess.Server, report reporter) {
+func writableAtStart(_ *Cluster, s *Server, report reporter) {
 	x, isDecided := s.Setup(), false
 	for _, name := range []string{"read_only", "super_read_only"} {
 		value, isPersisted := x.Persisted[name]
-		if isPersisted && IsOff(value) {
+		if isPersisted && condition.IsOff(value) {
 			report(name, "this server may accept writes at startup, because `%s = OFF` is persisted", name)
 		}
 		isDecided = isDecided || isPersisted
@@ -109,19 +93,19 @@ func writableAtStart(_ *assess.Cluster, s *assess.Server, report reporter) {
 	}
 }
 
-func acknowledgingAtStart(c *assess.Cluster, s *assess.Server, report reporter) {
+func acknowledgingAtStart(c *Cluster, s *Server, report reporter) {
 	if !promisesNoLoss(c) || !c.Policy.SemiSync.Manage {
 		return
 	}
-	for _, name := range SemiSyncReplica {
+	for _, name := range condition.SemiSyncReplica {
 		value, isPersisted := s.Setup().Persisted[name]
-		if !IsOff(value) || (!isPersisted && slices.Contains(s.Record.UnsafeStart.Variables, name)) {
+		if !condition.IsOff(value) || (!isPersisted && slices.Contains(s.Record.UnsafeStart.Variables, name)) {
 			report(name, "%s is ON at startup, so this server acknowledges commits before Remora has checked its source", name)
 		}
 	}
 }
 
-func otherEngines(c *assess.Cluster, s *assess.Server, report reporter) {
+func otherEngines(c *Cluster, s *Server, report reporter) {
 	if !promisesNoLoss(c) {
 		return
 	}
@@ -133,13 +117,13 @@ func otherEngines(c *assess.Cluster, s *assess.Server, report reporter) {
 	}
 }
 
-func doubted(c *assess.Cluster, s *assess.Server, report reporter) {
+func doubted(c *Cluster, s *Server, report reporter) {
 	if why := c.WhyDoubted(s); why != nil {
 		report("", "%s", why)
 	}
 }
 
-func unlogged(_ *assess.Cluster, s *assess.Server, report reporter) {
+func unlogged(_ *Cluster, s *Server, report reporter) {
 	if !s.LogBin {
 		report("log_bin", "log_bin is off")
 	} else if !s.LogsReplicated {
@@ -148,34 +132,34 @@ func unlogged(_ *assess.Cluster, s *assess.Server, report reporter) {
 }
 
 // statementFormat leaves out MIXED, which logs the rows of a statement that is not deterministic.
-func statementFormat(_ *assess.Cluster, s *assess.Server, report reporter) {
+func statementFormat(_ *Cluster, s *Server, report reporter) {
 	if s.LogBin && s.BinlogFormat == "STATEMENT" {
 		report("binlog_format", "binlog_format is STATEMENT")
 	}
 }
 
 // filtered examines only the primary, because a rule keeps other such servers from this role.
-func filtered(c *assess.Cluster, s *assess.Server, report reporter) {
+func filtered(c *Cluster, s *Server, report reporter) {
 	if promisesNoLoss(c) && s == c.Primary && s.BinlogFilters != "" {
 		report("", "the binary log of the primary has filters (%s)", s.BinlogFilters)
 	}
 }
 
-func logInInnoDB(c *assess.Cluster, s *assess.Server, report reporter) {
+func logInInnoDB(c *Cluster, s *Server, report reporter) {
 	if name, value := either(s, "binlog_storage_engine"); promisesNoLoss(c) && strings.EqualFold(value, "innodb") {
 		report(name, "this server keeps its binary log in InnoDB, which does not support semi-sync")
 	}
 }
 
-func discardingRelayLog(c *assess.Cluster, s *assess.Server, report reporter) {
-	if name, value := either(s, "relay_log_recovery"); promisesNoLoss(c) && !s.Traits.DropsRelayLog && !IsOff(value) {
+func discardingRelayLog(c *Cluster, s *Server, report reporter) {
+	if name, value := either(s, "relay_log_recovery"); promisesNoLoss(c) && !s.Traits.DropsRelayLog && !condition.IsOff(value) {
 		report(name, "relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged "+
 			"but not applied")
 	}
 }
 
-func skipping(_ *assess.Cluster, s *assess.Server, report reporter) {
-	if name, value := either(s, "replica_skip_errors", "slave_skip_errors"); !IsOff(value) {
+func skipping(_ *Cluster, s *Server, report reporter) {
+	if name, value := either(s, "replica_skip_errors", "slave_skip_errors"); !condition.IsOff(value) {
 		report(name, "%s is %s", name, value)
 	}
 	if name, value := either(s, "replica_exec_mode", "slave_exec_mode"); strings.EqualFold(value, "IDEMPOTENT") {
@@ -183,14 +167,14 @@ func skipping(_ *assess.Cluster, s *assess.Server, report reporter) {
 	}
 }
 
-func failingOver(_ *assess.Cluster, s *assess.Server, report reporter) {
+func failingOver(_ *Cluster, s *Server, report reporter) {
 	for _, channel := range s.Setup().FailingOver {
 		report(channel, "%sthe replica can change its source automatically (SOURCE_CONNECTION_AUTO_FAILOVER)",
 			phrase.When(channel != "", "channel %s: ", channel))
 	}
 }
 
-func foreignAcknowledgers(c *assess.Cluster, s *assess.Server, report reporter) {
+func foreignAcknowledgers(c *Cluster, s *Server, report reporter) {
 	if !promisesNoLoss(c) || s != c.Primary || c.Intent != nil {
 		return
 	}

@@ -1,30 +1,25 @@
-package condition
+package assess
 
 import (
 	"slices"
 
-	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 )
 
-const syncBinlog, flushLog = "sync_binlog", "innodb_flush_log_at_trx_commit"
-
-// Syncs reports whether a value of one of the two variables writes each commit to the disk.
-func Syncs(name, value string) bool { return value == "1" || (name == flushLog && value == "3") }
-
 // unsyncedVariables returns the variables that did not sync at the last test.
-func unsyncedVariables(s *assess.Server) []string {
-	return slices.DeleteFunc([]string{syncBinlog, flushLog}, func(name string) bool {
+func unsyncedVariables(s *Server) []string {
+	return slices.DeleteFunc([]string{condition.SyncBinlog, condition.FlushLog}, func(name string) bool {
 		value, isKnown := s.Setup().Variables[name]
-		return !isKnown || Syncs(name, value)
+		return !isKnown || condition.Syncs(name, value)
 	})
 }
 
-func mustSync(c *assess.Cluster, s *assess.Server) bool {
+func mustSync(c *Cluster, s *Server) bool {
 	return promisesNoLoss(c) && s.MayLoseCommits && !s.IsRelaxed()
 }
 
-func unsynced(c *assess.Cluster, s *assess.Server, report reporter) {
+func unsynced(c *Cluster, s *Server, report reporter) {
 	if !mustSync(c, s) {
 		return
 	}
@@ -33,21 +28,21 @@ func unsynced(c *assess.Cluster, s *assess.Server, report reporter) {
 		report(name, "%s is %s", name, s.Setup().Variables[name])
 	}
 	if len(names) == 0 { // the probe is newer than the test
-		report("", "%s or %s is not 1", syncBinlog, flushLog)
+		report("", "%s or %s is not 1", condition.SyncBinlog, condition.FlushLog)
 	}
 }
 
 // KeptSyncing returns the settings that Remora has to make on a server, if it has the consent. A
 // value that a statement has set is a person's, and stays. Until a test has read the server, the
 // list has both variables, and the step finds out which of them are from the start.
-func KeptSyncing(c *assess.Cluster, s *assess.Server) (list []model.Setting) {
-	if !mustSync(c, s) || s.IsGroupMember() || c.Policy.Accepts(Durability, string(s.Addr), s.Addr.Host()) {
+func (c *Cluster) KeptSyncing(s *Server) (list []model.Setting) {
+	if !mustSync(c, s) || s.IsGroupMember() || c.Policy.Accepts(condition.Durability, string(s.Addr), s.Addr.Host()) {
 		return nil
 	}
-	x, names := s.Setup(), []string{syncBinlog, flushLog}
+	x, names := s.Setup(), []string{condition.SyncBinlog, condition.FlushLog}
 	if len(x.Variables) > 0 {
 		names = slices.DeleteFunc(unsyncedVariables(s), func(name string) bool {
-			return x.FromStart[name] == "" || (name == flushLog && !x.MaySetFlushLog)
+			return x.FromStart[name] == "" || (name == condition.FlushLog && !x.MaySetFlushLog)
 		})
 	}
 	for _, name := range names {
@@ -57,7 +52,7 @@ func KeptSyncing(c *assess.Cluster, s *assess.Server) (list []model.Setting) {
 }
 
 // WhySyncing is the reason of the step that makes these settings.
-func WhySyncing(s *assess.Server) string {
+func WhySyncing(s *Server) string {
 	return string(s.Addr) + " does not sync each commit to disk, and semi-sync needs that"
 }
 
