@@ -66,7 +66,7 @@ func (c *Cluster) whyOthersMayHaveMore(to *Server) *reason.Reason {
 	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return reason.New(o.String())
 	}
-	if why := c.MayHaveReleasedCommits(); why != nil {
+	if why := c.whyShutdownEndsGuarantee(); why != nil {
 		return why
 	}
 	var has gtid.Set

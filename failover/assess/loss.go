@@ -181,30 +181,6 @@ func (c *Cluster) handedOver(to *Server) bool {
 	return from != nil && from.IsFullyReadOnly() && to.state.Executed.Contains(from.state.Executed)
 }
 
-// MayHaveReleasedCommits returns the reason why the primary may have confirmed commits that no
-// replica has; nil if it has not. When MySQL shuts down, it confirms all commits that wait for an
-// acknowledgement. From outside, a shutdown looks like a crash.
-func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
-	if !c.Traits.ConfirmsOnShutdown || c.Primary.Fresh() || !c.wasTakingChanges() {
-		return nil
-	}
-	semiSync := c.primaryReading().SemiSync
-	lackedReplicas := semiSync.Waiting > 0 && semiSync.Clients < semiSync.WaitCount
-	wereCommitsWaiting := semiSync.SourceActive && (semiSync.Stalled != 0 || lackedReplicas)
-	if !wereCommitsWaiting {
-		return nil
-	}
-	// Its host may be off by now, or it may be starting again.
-	if c.Primary.HasEnded() || slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool { return v.WasRefused }) {
-		return reason.Newf("primary %s stopped while commits were waiting for semi-sync acknowledgements. "+
-			"Remora cannot tell a crash from a shutdown, in which MySQL reports such commits as successful", c.PrimaryAddr)
-	}
-	isWatched := slices.ContainsFunc(c.Primary.Views,
-		func(v topology.View) bool { return v.Reach != topology.Unknown && !v.HasNeverAnswered })
-	return reason.If(!isWatched, "commits were waiting for semi-sync acknowledgements when primary %s was last read, and no "+
-		"sidecar has watched it since. In a shutdown, MySQL reports such commits as successful", c.PrimaryAddr)
-}
-
 // Comparisons returns what Remora has found on old primaries that have returned, as soon as it has
 // tried to save their extra transactions.
 func (c *Cluster) Comparisons() (list []model.Comparison) {
@@ -308,6 +284,9 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	told := st.Received()
 	if (waits && st.Flavor == "mariadb") || c.Primary.Fresh() {
 		told = st.ReceivedEarlier()
+	}
+	if waits && !c.Primary.Fresh() {
+		told = told.Union(st.Unguarded)
 	}
 	known := c.history(st, told)
 	switch has := final.Contains(known); {

@@ -33,6 +33,8 @@ type Input struct {
 type Committed struct {
 	// Intent is the open intent.
 	Intent *Intent `json:"intent,omitempty"`
+	// Shutdown is the shutdown of the primary; nil: none.
+	Shutdown *Shutdown `json:"shutdown,omitempty"`
 	// Site is the record of a cluster with an upstream.
 	Site *Site `json:"site,omitempty"`
 	// Records are the records of the servers in the ledger.

@@ -52,6 +52,7 @@ type Command struct {
 	NoteChange      *NoteChange      `json:"note_change,omitempty" action:"record the temporary change"`
 	MayAcknowledge  *MayAcknowledge  `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
 	NoteCommit      *NoteCommit      `json:"note_commit,omitempty" action:"record the first commit"`
+	NoteShutdown    *NoteShutdown    `json:"note_shutdown,omitzero" action:"record the shutdown" feature:"shutdown"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
 	Rescue          *Rescue          `json:"rescue,omitempty" action:"record saved transactions"`
 	ExpireRescues   *ExpireRescues   `json:"expire_rescues,omitempty" action:"expire saved transactions"`

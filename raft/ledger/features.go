@@ -37,6 +37,7 @@ var Features = []Feature{
 	{Name: "optional_tables", Title: "the policy key optional_tables", Format: 2, IsRequested: true},
 	{Name: "awaits_checks", Title: "the management of new clusters without `remora cluster manage`", Format: 2},
 	{Name: "risks", Title: "the record of unmet conditions", Format: 3},
+	{Name: FeatureShutdown, Title: "the fence at the first sign of a shutdown of MySQL", Format: 3},
 }
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.
@@ -45,6 +46,11 @@ const FeatureReplicationTLS = "replication_tls"
 // FeaturesOff returns the features that need a newer format than a fleet has.
 func FeaturesOff(format int) []Feature {
 	return xslices.Filter(Features, func(f Feature) bool { return f.Format > format })
+}
+
+// Has reports whether the format of the fleet has a feature.
+func (s *State) Has(feature string) bool {
+	return !slices.ContainsFunc(Features, func(f Feature) bool { return f.Name == feature && f.Format > s.Version })
 }
 
 // ErrOldFormat reports that a command was not committed, because the previous release could not

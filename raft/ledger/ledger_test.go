@@ -147,6 +147,8 @@ func command(id string, at time.Time, op any) Command {
 		cmd.NoteChange = op
 	case *MayAcknowledge:
 		cmd.MayAcknowledge = op
+	case *NoteShutdown:
+		cmd.NoteShutdown = op
 	case *NoteCommit:
 		cmd.NoteCommit = op
 	case *CorrectLoss:

@@ -73,6 +73,9 @@ func (c *Cluster) setRoute(writer topology.Addr, readers []topology.Reader, repl
 			replication = old.Replication
 		}
 	}
+	if writer != old.Writer || c.Observed {
+		c.Shutdown = nil
+	}
 	c.Route = topology.Route{Cluster: c.Name, Epoch: e.epoch, Writer: writer, Mode: topology.Open, Readers: readers,
 		Replication: append([]topology.ListedServer(nil), replication...), Rows: old.Rows, At: e.at, Since: since}
 	c.Route = c.Site.ApplyToRoute(c.Route)

@@ -72,6 +72,8 @@ type Cluster struct {
 	// Intent is the open intent, or nil. Recovery is the record of its steps so far.
 	Intent   *model.Intent   `json:"intent,omitempty"`
 	Recovery *model.Recovery `json:"recovery,omitempty"`
+	// Shutdown is the shutdown of the writer; nil: none.
+	Shutdown *model.Shutdown `json:"shutdown,omitzero" since:"3"`
 	// Recoveries are the ended ones, the newest last; at most [KeptRecoveries].
 	Recoveries []model.Recovery `json:"recoveries,omitempty"`
 	Downtimes  []model.Downtime `json:"downtimes,omitempty"` // sorted by server
@@ -130,8 +132,8 @@ func (s *State) NodeNames() []string { return slices.Sorted(maps.Keys(s.Nodes)) 
 
 // Desired returns the route that every proxy must apply now. Usually this is the committed route.
 // While an intent blocks writes, it is the same route with the epoch of the intent and the mode
-// Paused or Fenced. The mode Observed means that nothing must be applied. Epoch 0 means that there
-// is no route yet.
+// Paused or Fenced. A shutdown of the writer fences it too. The mode Observed means that nothing
+// must be applied. Epoch 0 means that there is no route yet.
 func (c Cluster) Desired() topology.Route {
 	r := c.Route
 	r.Cluster, r.Servers = c.Name, c.Servers
@@ -141,6 +143,9 @@ func (c Cluster) Desired() topology.Route {
 	}
 	if c.Intent != nil && !c.Intent.Regroups() && r.Epoch < c.Intent.Epoch {
 		r.Epoch, r.Mode, r.At = c.Intent.Epoch, c.Intent.Mode(), c.Intent.At
+	}
+	if c.isFencedForShutdown() {
+		r.Epoch, r.Mode = max(r.Epoch, c.Shutdown.Epoch), topology.Fenced
 	}
 	return r
 }

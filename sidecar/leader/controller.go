@@ -178,6 +178,9 @@ func (ctl *Controller) cycle(ctx context.Context, isUrgent bool) bool {
 	if !ok {
 		return false
 	}
+	if ctl.recordShutdown(ctx, c) {
+		return true
+	}
 	found, recorded := ctl.discovery.Discover(ctx, c)
 	if (found && recorded) || ctl.recordOverride(ctx, c) {
 		return true

@@ -17,6 +17,17 @@ import (
 // not keep the records of the others out of the ledger.
 const largestRecord = 64 << 10
 
+// recordShutdown returns whether the ledger has news about a shutdown of the primary. That fences
+// the proxies, so it comes before all else, and needs no confirmed reading.
+func (ctl *Controller) recordShutdown(ctx context.Context, c *assess.Cluster) bool {
+	next := c.NextShutdown()
+	if reflect.DeepEqual(next, c.Shutdown) || (next == nil && c.Intent != nil) {
+		return false
+	}
+	return ctl.Ports.Consensus.State().Has(ledger.FeatureShutdown) && ctl.commit(ctx, "shutdown not recorded",
+		ledger.Command{NoteShutdown: &ledger.NoteShutdown{Cluster: ctl.cluster, Server: c.PrimaryAddr, Shutdown: next}})
+}
+
 // recordFacts returns whether the cycle must start again, because the ledger has a new fact.
 func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool {
 	return ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.noteFirstCommit(ctx, c) ||

@@ -203,13 +203,26 @@ func (s *State) noteGuarded(before *State, age time.Duration) {
 	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
 	waitsInBoth := s.SemiSync.WaitsWithoutLimit() && before.SemiSync.WaitsWithoutLimit()
 	mayHaveChanged := s.RestartedSince(before.BootID()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
-	if s.Flavor != "mariadb" || !waitsInBoth || mayHaveChanged {
+	if s.Flavor != "mariadb" {
 		return
 	}
-	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
-	if before.GuardedFor == 0 {
-		s.Unguarded = before.Received()
+	if waitsInBoth && !mayHaveChanged {
+		s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
+		if before.GuardedFor == 0 {
+			s.Unguarded = before.Received()
+		}
 	}
+	if s.mayHaveEndedWaits(before) {
+		s.Unguarded = s.Received()
+	}
+}
+
+// mayHaveEndedWaits reports whether a commit can have returned without an acknowledgement since the
+// reading before.
+func (s *State) mayHaveEndedWaits(before *State) bool {
+	now, then := s.Waits, before.Waits
+	wasKilled := now.Kills != then.Kills && s.SemiSync.Waiting+before.SemiSync.Waiting > 0
+	return wasKilled || now.Fallbacks != then.Fallbacks || (now.Ended != then.Ended && now.Acks == then.Acks)
 }
 
 // receives reports whether the replica was connected to a source.

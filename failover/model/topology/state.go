@@ -98,8 +98,10 @@ type State struct {
 	Recent gtid.Set `json:"recent,omitzero"`
 	// UnchangedFor is how long a replica has received no transaction. 0: unknown.
 	UnchangedFor Duration `json:"unchanged_for,omitempty"`
-	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
-	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
+	// Waits are MariaDB's counters of the waits for acknowledgements. They stay in the sidecar.
+	Waits WaitCounters `json:"-"`
+	// Unguarded are the transactions that the server had GuardedFor ago, or when a wait was last ended
+	// by force. Since then each commit has waited for acknowledgements, from the same replicas.
 	Unguarded gtid.Set `json:"unguarded,omitzero"`
 	// GuardedFor is how long each commit has waited for the same replicas. It is 0 if commits do not
 	// wait.
@@ -313,6 +315,14 @@ type SemiSync struct {
 	NoSource bool `json:"no_source,omitempty"`
 	// NoReplica is true if MySQL has not loaded the plugin for replicas.
 	NoReplica bool `json:"no_replica,omitempty"`
+}
+
+// WaitCounters show that a commit has stopped waiting without an acknowledgement.
+type WaitCounters struct {
+	Ended     int // Rpl_semi_sync_master_yes_tx, which also counts an interrupted wait
+	Acks      int // Rpl_semi_sync_master_get_ack
+	Fallbacks int // Rpl_semi_sync_master_no_times and Rpl_semi_sync_master_no_tx
+	Kills     int // Com_kill
 }
 
 // WaitsWithoutLimit reports whether every commit waits for the acknowledgements without a time

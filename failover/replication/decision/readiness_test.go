@@ -55,7 +55,7 @@ func TestReadiness(t *testing.T) {
 		"a proxy repeats writes": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].RepeatsWrites = "x is 1" },
 			model.ReadyWithLoss, "can repeat writes: in the proxy on s1, x is 1", 0},
 		"a proxy kills statements": {func(b *scene.Builder) { b.Case.Snapshot.Proxies[0].KillsOnDisconnect = true },
-			model.ReadyWithLoss, "s1 kills statements", 0},
+			model.ReadyWithLoss, "on s1's proxy, mysql-kill_backend_connection", 0},
 
 		"new connections fail":          {both(expired), model.NotReady, "certificate has expired", 0},
 		"they fail where commits wait":  {tested("c", expired), model.NotReady, "new connection to c:3306", 0},
@@ -86,7 +86,7 @@ func TestReadiness(t *testing.T) {
 		"the replicas lack a database": {func(b *scene.Builder) {
 			both(model.ServerTest{Databases: []string{"mysql"}})(b)
 			tested("a", model.ServerTest{Databases: []string{"mysql", "shop"}})(b)
-		}, model.ReadyWithoutLoss, "", 1},
+		}, model.ReadyWithLoss, `lacks "shop"`, 0},
 		"a possible donor refuses the replication account": {tested("b", model.ServerTest{Replication: "locked"}),
 			model.NotReady, "only replica with the last commit", 0},
 		"the appliers make no progress": {func(b *scene.Builder) {

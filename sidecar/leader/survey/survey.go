@@ -76,7 +76,7 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 		},
 		Policy: spec.Policy.WithProperties(cl.Properties, now).Excluding(spec.Upstream), Request: request,
 		Committed: model.Committed{Operations: cl.Operations.Notable(now), Records: cl.Records,
-			Properties: cl.Properties, Intent: cl.Intent, Site: cl.Site,
+			Properties: cl.Properties, Intent: cl.Intent, Shutdown: cl.Shutdown, Site: cl.Site,
 			Downtime: s.Evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 			Paused: s.Evidence.Paused(state.PauseOf(cluster), now), Observed: state.Observes(cluster),
 			LacksDoubts:  !state.StoresDoubts(),
