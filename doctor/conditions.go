@@ -83,6 +83,7 @@ func (c *Cluster) reportOf(n Node) topology.Proxy {
 	if id, exists := p.RetryingRules[c.WriterGroup]; exists {
 		report.RepeatsWrites = topology.DescribeRetryingRule(id, c.WriterGroup)
 	}
+	report.ShortLimit = p.TimeLimits.DescribeShort(c.WriterGroup)
 	return report
 }
 

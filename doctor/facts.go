@@ -263,6 +263,8 @@ type Proxy struct {
 	WhyInsertsStay string   `json:"why_inserts_stay,omitempty"`
 	// RetryingRules has the first query rule with retries that can reach each hostgroup.
 	RetryingRules map[int]int `json:"retrying_rules,omitempty"`
+	// TimeLimits are the settings after which the proxy sends KILL.
+	TimeLimits topology.TimeLimits `json:"time_limits,omitzero"`
 	// DefaultPasswords are the variables that contain a default password.
 	DefaultPasswords []string `json:"default_passwords,omitempty"`
 	// WhyNoLoad is the reason why Remora cannot set the variables that it requires.

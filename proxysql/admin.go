@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -201,7 +202,7 @@ func (a *Admin) readClustering(ctx context.Context) error {
 			if a.cluster.peers > 0 && r[1] != "0" {
 				a.cluster.synced = append(a.cluster.synced, r[0])
 			}
-		case r[0] == killOnDisconnect, r[0] == queryRetries, r[0] == maxClients:
+		case strings.HasPrefix(r[0], "mysql-"):
 			variables[r[0]] = phrase.Clip(r[1], 20)
 		}
 	}

@@ -256,6 +256,7 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	p.RuleUsers, p.OtherHostgroups = a.experience.ruleUsersOf(hg, p.Users), a.experience.otherHostgroups(route, hg)
 	p.Unused, p.ClientLimit = a.experience.unused(route, hg), a.experience.clientLimit
 	p.KillsOnDisconnect, p.RepeatsWrites = a.variables[killOnDisconnect] == "true", a.whyRepeats(hg)
+	p.ShortLimit = a.withVariables(a.experience.limits).DescribeShort(hg.Writer)
 	p.IsUnconfirmed = s.ticket != ""
 	p.Version, p.NewestEpoch, p.Rows = a.version, s.epoch, notableRows(s, route, hg)
 	return withServers(p, route.Rows)

@@ -112,8 +112,8 @@ const (
 	readPeers    = "SELECT COUNT(*) FROM runtime_proxysql_servers"
 	syncLimit    = "admin-cluster_mysql_servers_diffs_before_sync"
 	readSettings = "SELECT variable_name, variable_value FROM runtime_global_variables WHERE variable_name IN ('" +
-		killOnDisconnect + "', '" + queryRetries + "', '" + maxClients + "') " +
-		"OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
+		killOnDisconnect + "', '" + queryRetries + "', '" + maxClients + "', '" + statementLimit + "', '" +
+		transactionLimit + "') OR variable_name LIKE 'admin-cluster_%_diffs_before_sync'"
 )
 
 // readReadOnly asks whether the admin interface refuses changes. The variable admin-read_only does

@@ -127,6 +127,11 @@ func (a *Admin) examineRules(ctx context.Context, p *doctor.Proxy) (err error) {
 	if err := a.examineStateless(ctx, p); err != nil {
 		return err
 	}
+	limits, err := a.readLimits(ctx)
+	if err != nil {
+		return err
+	}
+	p.TimeLimits = a.withVariables(limits)
 	p.RetryingRules, err = a.byGroup(ctx, readRetryingRules)
 	return err
 }

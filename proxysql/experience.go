@@ -93,6 +93,7 @@ type experience struct {
 	ruleUsers   map[int][]string // by the hostgroup to which a query rule can send them
 	// retryingRules has the first query rule with retries that can reach each hostgroup.
 	retryingRules map[int]int
+	limits        topology.TimeLimits // without the variables
 	// clientLimit describes the limit that the proxy had reached at crowdedAt.
 	clientLimit string
 	crowdedAt   time.Time
@@ -190,6 +191,11 @@ func (a *Admin) readUsersAndRules(ctx context.Context) error {
 		return err
 	}
 	a.experience.retryingRules = rules
+	limits, err := a.readLimits(ctx)
+	if err != nil {
+		return err
+	}
+	a.experience.limits = limits
 	return a.readClientLimit(ctx)
 }
 

@@ -12,6 +12,20 @@ import (
 const readDestinations = "SELECT DISTINCT destination_hostgroup, username FROM runtime_mysql_query_rules " +
 	"WHERE destination_hostgroup IS NOT NULL LIMIT 10000"
 
+// rulesByReach selects each hostgroup that a query rule r with a condition can reach, and the first
+// such rule. A rule without a destination leaves the choice to the user's default and to other
+// rules, and so does one for which ignoresDestination holds. A rule without `apply` leaves it to
+// later rules, and to the fast routing, whose table can be too large to read.
+func rulesByReach(condition, ignoresDestination string) string {
+	return "SELECT target.hostgroup, MIN(r.rule_id) FROM runtime_mysql_query_rules r JOIN (" +
+		"SELECT rule_id, username, destination_hostgroup AS hostgroup FROM runtime_mysql_query_rules " +
+		"WHERE destination_hostgroup IS NOT NULL UNION SELECT NULL, username, default_hostgroup FROM runtime_mysql_users " +
+		"UNION SELECT 1e18, NULL, hostgroup_id FROM mysql_servers WHERE EXISTS (SELECT 1 FROM mysql_query_rules_fast_routing)" +
+		") target ON target.rule_id = r.rule_id OR (COALESCE(r.username = target.username, 1) AND " +
+		"(r.destination_hostgroup IS NULL OR (r.apply = 0 AND target.rule_id > r.rule_id) OR (" + ignoresDestination + "))) " +
+		"WHERE " + condition + " GROUP BY 1"
+}
+
 // readRuleUsers returns, for each hostgroup, those of the sorted users whom a query rule can send
 // there.
 func (a *Admin) readRuleUsers(ctx context.Context, users []string) (map[int][]string, error) {

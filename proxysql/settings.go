@@ -234,14 +234,7 @@ func hasRetries(variables map[string]string) bool {
 	return ints([]string{variables[queryRetries]})[0] > 0
 }
 
-// readRetryingRules selects each hostgroup that a query rule with retries can reach, and the first
-// such rule. A rule without a destination leaves the choice to the user's default and to other
-// rules. A rule without `apply` leaves it to later rules.
-const readRetryingRules = "SELECT target.hostgroup, MIN(r.rule_id) FROM runtime_mysql_query_rules r JOIN (" +
-	"SELECT rule_id, username, destination_hostgroup AS hostgroup FROM runtime_mysql_query_rules " +
-	"WHERE destination_hostgroup IS NOT NULL UNION SELECT NULL, username, default_hostgroup FROM runtime_mysql_users" +
-	") target ON target.rule_id = r.rule_id OR (COALESCE(r.username = target.username, 1) AND " +
-	"(r.destination_hostgroup IS NULL OR (r.apply = 0 AND target.rule_id > r.rule_id))) WHERE r.retries > 0 GROUP BY 1"
+var readRetryingRules = rulesByReach("r.retries > 0", "0")
 
 // whyRepeats returns [topology.Proxy.RepeatsWrites].
 func (a *Admin) whyRepeats(hg Hostgroups) string {

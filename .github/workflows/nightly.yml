@@ -38,6 +38,7 @@ jobs:
         stage: ${{ fromJSON(needs.stages.outputs.names) }}
         exclude: # MySQL 8.0 and 8.4 need micromamba, which this image does not have
           - stage: answers-8.4
+          - stage: waits-8.4
           - stage: adapters-8.0
           - stage: main-job-8.0
     container:

@@ -121,7 +121,7 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 		ProcessEnded: p.ProcessEnded, Hung: p.Hung, NeverReached: p.NeverReached, LoginRefused: p.LoginRefused,
 		CutoffMethod: p.CutoffMethod, Error: p.Error, Conflict: p.Conflict, Drift: truncateMessages(p.Drift),
 		Failures: p.Failures, Users: truncateMessages(p.Users), Version: p.Version,
-		KillsOnDisconnect: p.KillsOnDisconnect, RepeatsWrites: clip(p.RepeatsWrites),
+		KillsOnDisconnect: p.KillsOnDisconnect, ShortLimit: clip(p.ShortLimit), RepeatsWrites: clip(p.RepeatsWrites),
 		RuleUsers: truncateMessages(p.RuleUsers), OtherHostgroups: p.OtherHostgroups, ClientLimit: clip(p.ClientLimit),
 	}
 	if p.Override != nil {

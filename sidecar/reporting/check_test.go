@@ -64,3 +64,10 @@ func TestOnlyListedFieldsOfAnAgentAreUsed(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAnAgentReportsWhatEndsTheWaitForAReplica(t *testing.T) {
+	reported := topology.Proxy{KillsOnDisconnect: true, ShortLimit: "mysql-default_query_timeout is 1000 ms"}
+	if got := proxyOfAgent(reported); !reflect.DeepEqual(got, reported) {
+		t.Errorf("%+v", got)
+	}
+}

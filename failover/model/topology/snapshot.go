@@ -244,6 +244,9 @@ type Proxy struct {
 	// KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
 	// disconnects.
 	KillsOnDisconnect bool `json:"kills_on_disconnect,omitempty"`
+	// ShortLimit names a setting with which the proxy sends KILL for a statement on the writer after
+	// less than an hour. It is empty if there is none.
+	ShortLimit string `json:"short_limit,omitempty"`
 	// RepeatsWrites names the setting with which the proxy executes a write again after its connection
 	// broke. It is empty if there is none.
 	RepeatsWrites string `json:"repeats_writes,omitempty"`

@@ -57,6 +57,7 @@ var (
 		"./mysql/dialect", "./mysql/probe", "./failover/model/gtid"}
 	fleets     = []string{"./test/fleet"}
 	answers    = []string{"./test/answers"}
+	waits      = []string{"./test/waits"}
 	simulation = []string{"./test/world"}
 	model      = []string{"./test/model"}
 	// integrations need other programs, such as Consul, HAProxy, Prometheus and a browser.
@@ -68,7 +69,7 @@ var (
 
 // stagesOf returns the stages of a suite for the packages of the module; nil for an unknown suite.
 func stagesOf(suite string, packages []string, seed uint64) []stage {
-	listed := slices.Concat(adapters, fleets, answers, simulation, model, integrations, labs)
+	listed := slices.Concat(adapters, fleets, answers, waits, simulation, model, integrations, labs)
 	unit := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(listed, p) })
 	switch suite {
 	case quickSuite:
@@ -108,6 +109,11 @@ func answersStage(name string, server lab.Version, seeds, flags string) stage {
 	return stage{name: name, about: "clients of " + seeds + " seeds get the same answers as without Remora",
 		server: server, needsProxySQL: true, packages: answers, flags: flags,
 		env: []string{"REMORA_LONG=", "REMORA_N=" + seeds}}
+}
+
+func waitsStage(name string, server lab.Version) stage {
+	return stage{name: name, about: "commits wait, and each way to end a session or a server is tried",
+		server: server, needsProxySQL: true, packages: waits, flags: suite.Size("-parallel 2", "-parallel 1")}
 }
 
 func chosenPackages(suite string, packages []string) stage {
@@ -188,6 +194,8 @@ func longStages(unit []string, seed uint64) []stage {
 				"go test -count 1 ./templates && go test -count 1 -run TestHAProxyFollowsAFailover ./test/fleet"},
 		answersStage("answers-mariadb", "mariadb", seeds, "-parallel 1"),
 		answersStage("answers-8.4", "mysql-8.4", seeds, "-parallel 1"),
+		waitsStage("waits-mariadb", "mariadb"),
+		waitsStage("waits-8.4", "mysql-8.4"),
 		versionStage("adapters-8.0", "mysql-8.0"),
 		mainJobStage("main-job-8.0", "mysql-8.0"),
 	}
