@@ -225,6 +225,7 @@ var sicknesses = []sick{
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", repaired(varQueryRetries, "0"), proxy(0, varQueryRetries, "1")},
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1 on disk", repaired(varQueryRetries, "0"), func(f *Facts) { f.Nodes[0].Proxy.Disk[varQueryRetries] = "1" }},
 	{"proxy_query_retries", diagnostics.Error, "n1's proxy", "is 1", "", all(proxy(0, varQueryRetries, "1"), func(f *Facts) { f.Nodes[0].Proxy.WhyNoLoad = "it is copied" })},
+	{"proxy_time_limit", diagnostics.Error, "n1's proxy", "2000 ms", "", func(f *Facts) { f.Nodes[0].Proxy.TimeLimits.Statement = 2000 }},
 	{"proxy_retry_rule", diagnostics.Error, "n1's proxy", "query rule 7", "", func(f *Facts) { f.Nodes[0].Proxy.RetryingRules = map[int]int{10: 7, 20: 3} }},
 	{"proxy_passwords", diagnostics.Warning, "n1's proxy", "mysql-monitor_password", "", func(f *Facts) { f.Nodes[0].Proxy.DefaultPasswords = []string{"mysql-monitor_password"} }},
 	{"proxy_pinned_sessions", diagnostics.Hint, "n1's proxy", "user app that keep their connection", "", func(f *Facts) {

@@ -107,6 +107,8 @@ var Conditions = []Condition{
 		find: onServers(acknowledgingAtStart)},
 	{Code: condition.Acknowledger, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
 		find: onServers(foreignAcknowledgers)},
+	{Code: condition.ProxyTimeLimit, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
+		find: onProxies(limiting)},
 	{Code: condition.ProxyRetryRule, Promises: []int{16}, Kind: Checked, Danger: runTwice, find: onProxies(retryingRule)},
 	{Code: condition.OtherHostgroup, Promises: []int{1}, Kind: Checked, Danger: strayWrites, harm: doubtsAll,
 		find: onProxies(otherHostgroups), names: item},

@@ -43,6 +43,8 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")
 	case c.Primary.LogClosed:
 		return reason.New("the primary does not write every transaction to its binary log")
+	case c.hasWaitedTooLong():
+		return c.describeLongWait()
 	}
 	for _, r := range c.risksOf(func(row Condition) bool { return row.harm == endsGuarantee }) {
 		if ConditionOf(r.Condition).endsGuaranteeOf(c.PrimaryAddr, r) {
@@ -54,7 +56,7 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 
 // CanEndWaits reports whether a proxy can make the primary confirm commits that no replica has.
 func (c *Cluster) CanEndWaits(p topology.Proxy) bool {
-	return p.KillsOnDisconnect && c.Policy.Durability == policy.SemiSync && c.Traits.KillEndsWaits
+	return p.KillsOnDisconnect && c.killEndsWaits()
 }
 
 // whyOthersMayHaveMore returns the reason why the rules of a failover do not cover every server

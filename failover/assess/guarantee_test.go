@@ -31,6 +31,8 @@ func TestWhatEndsTheGuarantee(t *testing.T) {
 		"unsynced commits":   withPrimary(func(st *topology.State) { st.MayLoseCommits = true }),
 		"a filtered log":     withPrimary(func(st *topology.State) { st.BinlogFilters = "binlog_do_db=shop" }),
 		"a proxy that kills": safe().Proxy("s1", func(p *topology.Proxy) { p.KillsOnDisconnect = true }),
+		"a short time limit": safe().Proxy("s1", func(p *topology.Proxy) { p.ShortLimit = "a limit is 1000 ms" }),
+		"a wait of an hour":  withPrimary(func(st *topology.State) { st.SemiSync.Stalled = topology.Duration(time.Hour) }),
 	} {
 		if holds(b) {
 			t.Errorf("it holds with %s", name)

@@ -171,6 +171,11 @@ func (x *conditionLab) breaches() map[string]breach {
 		condition.SemiSyncAtStart: inOptionFile("from the option file", spelled.Replace("--rpl-semi-sync-slave-enabled=1")),
 		condition.Acknowledger: {do: func() { consumer = x.consumeWithSemiSync() }, advises: "Stop that program",
 			byHand: func() { must(x.t, consumer.Close()) }},
+		condition.ProxyTimeLimit: {only: lab.MariaDB, do: func() {
+			x.admin("INSERT INTO mysql_query_rules (rule_id, active, timeout) VALUES (901, 1, 60000)", "LOAD MYSQL QUERY RULES TO RUNTIME")
+		}, advises: "at least 3600000 ms", byHand: func() {
+			x.admin("UPDATE mysql_query_rules SET timeout = 3600000", "LOAD MYSQL QUERY RULES TO RUNTIME")
+		}},
 		condition.ProxyRetryRule: {do: func() {
 			x.admin("INSERT INTO mysql_query_rules (rule_id, active, retries) VALUES (900, 1, 2)", "LOAD MYSQL QUERY RULES TO RUNTIME")
 		}, advises: "Remove `retries`", byHand: func() {

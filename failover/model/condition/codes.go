@@ -20,6 +20,7 @@ const (
 	Acknowledger      = "foreign_acknowledger"
 	ProxyRetries      = "proxy_query_retries"
 	ProxyKills        = "proxy_kills"
+	ProxyTimeLimit    = "proxy_time_limit"
 	ProxyRetryRule    = "proxy_retry_rule"
 	OtherHostgroup    = "proxy_other_hostgroup"
 	ProxyConflict     = "proxy_conflict"
