@@ -334,7 +334,7 @@ var rules = []rule{
 	{pkg: "packaging/systemd"},
 	{pkg: "packaging/release", tests: "k8s.io/api k8s.io/apimachinery",
 		imports: "github.com/CycloneDX/cyclonedx-go github.com/google/go-containerregistry github.com/goreleaser/nfpm"},
-	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab"},
+	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/answers", imports: "test/lab github.com/go-sql-driver/mysql", tests: "api failover/model test/fleet"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/archtest", tests: model},

@@ -130,7 +130,7 @@ func repeatableStages(unit []string) []stage {
 		{name: "race", about: "the concurrent packages under the race detector", env: []string{"CGO_ENABLED=1", rareGC},
 			packages: slices.DeleteFunc(slices.Clone(unit), isSequential), flags: "-race -short -p 2 -parallel 8"},
 		{name: "integrations", about: "the web UI, Consul, HAProxy, Prometheus, and the test tools", server: "mariadb",
-			packages: slices.Concat(integrations, labs), flags: "-p 2"},
+			packages: slices.Concat(integrations, labs, waits), flags: "-p 2"},
 		{name: "fleets-mariadb", about: "the other tests of whole fleets", server: "mariadb",
 			packages: fleets, flags: "-parallel 2 -skip " + mainJob},
 		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
