@@ -21,7 +21,7 @@ func TestTheAdvisedLimitEndsNoWaitForAReplica(t *testing.T) {
 	s, err := lab.ForTest(t, lab.Options{}).Server(ctx,
 		lab.ServerOptions{Name: "db", Writable: true, SemiSync: true, SemiSyncTimeout: time.Hour})
 	lab.Must(t, err)
-	lab.Must(t, s.Exec(ctx, "CREATE TABLE lab.commits (id INT)", "ALTER USER app WITH MAX_STATEMENT_TIME 1"))
+	lab.Must(t, s.Exec(ctx, "CREATE DATABASE lab", "CREATE TABLE lab.commits (id INT)", "ALTER USER app WITH MAX_STATEMENT_TIME 1"))
 	app, err := (*lab.Host)(nil).Connect(s.Addr, lab.AppUser)
 	lab.Must(t, err)
 	defer app.Close()
