@@ -69,6 +69,7 @@ var sicknesses = []sick{
 	{"durability", diagnostics.Warning, "b:3306", "sync_binlog is 0", "SET GLOBAL sync_binlog = 1", all(keeping, main(1, unsynced("sync_binlog", "0", "CONFIG")))},
 	{"durability", diagnostics.Error, "b:3306", "commit is 2", "",
 		all(keeping, main(1, unsynced("innodb_flush_log_at_trx_commit", "2", "CONFIG")))}, // without SUPER
+	{"flush_method", diagnostics.Error, "b:3306", "is nosync", "", main(1, variable("innodb_flush_method", "nosync"))},
 	{"binlog_filters", diagnostics.Error, "a:3306", "has filters", "", func(f *Facts) {
 		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "binlog_filters", Server: "a:3306", Message: "it has filters"}}
 	}},

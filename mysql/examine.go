@@ -25,6 +25,7 @@ import (
 // examined are the variables that the doctor needs. No server has all of them.
 var examined = []string{
 	"read_only", "super_read_only", "binlog_row_image", "sync_binlog", "innodb_flush_log_at_trx_commit",
+	"innodb_flush_method",
 	"enforce_gtid_consistency",
 	"slave_net_timeout", "replica_net_timeout", "slave_parallel_threads", "slave_parallel_workers",
 	"replica_parallel_workers", "slave_parallel_mode", "replica_parallel_type", "slave_parallel_type",

@@ -15,6 +15,11 @@ import (
 // removes its source, sets semi-sync, and finally makes it writable. What remains in the relay log
 // is lost, so Drain comes before. If the server cannot commit, it remains a replica.
 func (a *actor) promote(ctx context.Context, step model.Step) error {
+	if len(step.Settings) > 0 {
+		if err := a.keepSyncing(ctx, step); err != nil { // the record of the recovery reports the values
+			a.log.Warn("syncing not set before the promotion", "error", err)
+		}
+	}
 	r, err := a.readForPromotion(ctx)
 	if err != nil {
 		return err

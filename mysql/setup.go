@@ -172,9 +172,10 @@ func (a *actor) noteWritableStart(ctx context.Context) {
 	}
 }
 
-// keepSyncing makes those of the settings whose variables do not sync and are from the start of the
-// server. Setting them syncs nothing, so the logs are flushed afterwards.
-func (a *actor) keepSyncing(ctx context.Context, settings []model.Setting) error {
+// keepSyncing makes those of a step's settings whose variables do not sync. Only a promotion
+// changes a value that a statement has set. Setting them syncs nothing, so the logs are flushed
+// afterwards.
+func (a *actor) keepSyncing(ctx context.Context, step model.Step) error {
 	r, err := a.read(ctx)
 	if err != nil {
 		return err
@@ -183,8 +184,9 @@ func (a *actor) keepSyncing(ctx context.Context, settings []model.Setting) error
 	if err != nil {
 		return err
 	}
-	due := slices.DeleteFunc(slices.Clone(settings), func(s model.Setting) bool {
-		return x.FromStart[s.Name] == "" || conditions.Syncs(s.Name, x.Variables[s.Name])
+	due := slices.DeleteFunc(slices.Clone(step.Settings), func(s model.Setting) bool {
+		staysAsSet := x.FromStart[s.Name] == "" && step.Kind != model.Promote
+		return staysAsSet || conditions.Syncs(s.Name, x.Variables[s.Name])
 	})
 	due = slices.DeleteFunc(due, func(s model.Setting) bool { return s.Name != "sync_binlog" && !a.maySetFlushLog(ctx) })
 	if len(due) == 0 {

@@ -76,7 +76,7 @@ func (a *actor) maySetFlushLog(ctx context.Context) bool {
 func (a *actor) restoreSyncing(ctx context.Context, step model.Step) error {
 	earlier := step.UndoList.Earlier(model.RelaxedSyncing).Syncing
 	if len(step.Settings) > 0 && !earlier.IsSet() {
-		return a.keepSyncing(ctx, step.Settings)
+		return a.keepSyncing(ctx, step)
 	}
 	_, now, err := a.readWithSyncing(ctx)
 	if err != nil || !earlier.IsSet() {

@@ -87,6 +87,8 @@ var Conditions = []Condition{
 		find: onServers(writableAtStart)},
 	{Code: condition.TableEngine, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
 		find: onServers(otherEngines), names: item, isTested: true},
+	{Code: condition.FlushMethod, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
+		find: onServers(skipsFlushes), isTested: true},
 	{Code: condition.Doubted, Promises: []int{4}, Kind: Checked, Danger: notCopied, // see [Cluster.ExposureOf]
 		find: onServers(doubted)},
 	{Code: condition.BinaryLog, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsServer,

@@ -41,7 +41,7 @@ func (c *Cluster) ExposureOf(to *Server) Exposure {
 		switch {
 		case r.Condition == condition.Doubted, row.endsGuaranteeOf(from, r): // already said
 		case row.harm != harmless && isInvolved:
-			e.Doubts = append(e.Doubts, describeRisk(r))
+			e.Doubts = append(e.Doubts, DescribeRisk(r))
 		default:
 			e.Others = append(e.Others, r)
 		}
@@ -78,7 +78,8 @@ func (row Condition) endsGuaranteeOf(primary topology.Addr, r model.Risk) bool {
 	return row.harm == endsGuarantee && !r.IsAccepted && (r.Node != "" || r.Server == primary)
 }
 
-func describeRisk(r model.Risk) string {
+// DescribeRisk names the place of a risk, what was found there, and what can happen.
+func DescribeRisk(r model.Risk) string {
 	return fmt.Sprintf("on %s, %s; %s", r.Location(), r.Message, ConditionOf(r.Condition).Danger)
 }
 
@@ -95,7 +96,7 @@ func (c *Cluster) Readiness(to *Server) model.Readiness {
 	case len(e.Doubts) > 0:
 		return model.NewReadiness(model.ReadyWithLoss, e.Doubts[0]+more)
 	case canLose:
-		return model.NewReadiness(model.ReadyWithLoss, describeRisk(loss)+" if that server is promoted"+more)
+		return model.NewReadiness(model.ReadyWithLoss, DescribeRisk(loss)+" if that server is promoted"+more)
 	case len(e.Others) > 0:
 		return model.Readiness{Level: model.ReadyWithLoss, Message: fmt.Sprintf(
 			"ready, but can repeat writes: in the proxy on %s, %s%s", e.Others[0].Node, e.Others[0].Message, more)}

@@ -48,7 +48,7 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	}
 	for _, r := range c.risksOf(func(row Condition) bool { return row.harm == endsGuarantee }) {
 		if ConditionOf(r.Condition).endsGuaranteeOf(c.PrimaryAddr, r) {
-			return reason.New(describeRisk(r))
+			return reason.New(DescribeRisk(r))
 		}
 	}
 	return nil

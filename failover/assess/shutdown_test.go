@@ -64,3 +64,67 @@ func TestWaitingCommitsStayAtRiskHoweverThePrimaryLooksLater(t *testing.T) {
 		}
 	})
 }
+
+func TestAShutdownKeepsTheGuaranteeOnlyIfTheFenceCameFirst(t *testing.T) {
+	const holds, inDoubt, refused = "holds", "in doubt", "refused"
+	fenceAfter := func(b *scene.Builder, d time.Duration) {
+		for n := range b.Case.Snapshot.Proxies {
+			p := &b.Case.Snapshot.Proxies[n]
+			p.Epoch, p.Mode, p.FencedAt = b.Case.Shutdown.Epoch, topology.Fenced, b.Inst("a").ReadAt.Add(d)
+		}
+	}
+	missOne := func(b *scene.Builder) { b.ProxyOf("s2").Epoch = scene.RouteEpoch }
+	haveAll := func(b *scene.Builder) {
+		b.Inst("b").State.UnchangedFor = topology.Duration(time.Minute)
+		b.Inst("c").State.UnchangedFor = topology.Duration(time.Minute)
+	}
+	direct := func(b *scene.Builder) { b.Case.ServerTests[0].HasDirectClients = new(true) }
+	waitAlone := func(b *scene.Builder) {
+		b.ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting, s.Clients = 3, 0 })
+	}
+	for name, tt := range map[string]struct {
+		change func(*scene.Builder)
+		want   string
+	}{
+		"in time":                       {func(*scene.Builder) {}, holds},
+		"commits were stalled":          {func(b *scene.Builder) { b.Inst("a").State.SemiSync.Stalled = 5e9 }, holds},
+		"too late":                      {func(b *scene.Builder) { fenceAfter(b.Pass(8*time.Second), 7*time.Second) }, refused},
+		"one proxy is missing":          {missOne, refused},
+		"also, but nothing waits":       {func(b *scene.Builder) { missOne(b); haveAll(b) }, inDoubt},
+		"direct clients":                {direct, refused},
+		"they have nothing to wait for": {func(b *scene.Builder) { direct(b); haveAll(b) }, holds},
+		"unknown clients":               {func(b *scene.Builder) { b.Case.ServerTests = nil }, inDoubt},
+		"no replica was connected":      {waitAlone, refused},
+		"the fence was older than that": {func(b *scene.Builder) { waitAlone(b); fenceAfter(b, -time.Second) }, holds},
+		"the replicas were stopped first": {func(b *scene.Builder) {
+			scene.Source(b.Inst("b")).IO, scene.Source(b.Inst("c")).IO = topology.ThreadNo, topology.ThreadNo
+		}, refused},
+		"no sidecar got the sign": {func(b *scene.Builder) {
+			b.Inst("a").Views[0].IsShuttingDown, b.Case.Shutdown = false, nil
+			b.Pass(4 * time.Second)
+		}, refused},
+	} {
+		b := scene.Three().OnMySQL().SemiSync(1).Freeze("a", 0).Tested("a", model.ServerTest{HasDirectClients: new(false)})
+		b.Inst("a").Views[0].IsShuttingDown = true
+		b.Case.Shutdown = &model.Shutdown{IsAnnounced: true, Epoch: scene.RouteEpoch + 1}
+		fenceAfter(b, 100*time.Millisecond)
+		tt.change(b)
+		b.Case.Shutdown = b.Assessed().NextShutdown()
+		// MySQL drops the replicas. The next leader has neither the sign nor the times of the fence.
+		readAt := b.Inst("a").ReadAt
+		b.Kill("a").Pass(time.Minute).Inst("a").ReadAt = readAt
+		b.Inst("a").Views[0].IsShuttingDown = false
+		for n := range b.Case.Snapshot.Proxies {
+			b.Case.Snapshot.Proxies[n].FencedAt = b.Case.Snapshot.TakenAt
+		}
+		c, got := b.Assessed(), holds
+		if c.MayHaveReleasedCommits() != nil {
+			got = refused
+		} else if !c.Guarantee(c.Server(scene.At("b"))).Holds {
+			got = inDoubt
+		}
+		if got != tt.want {
+			t.Errorf("%s: %s, want %s; the record is %+v", name, got, tt.want, b.Case.Shutdown)
+		}
+	}
+}

@@ -18,6 +18,7 @@ const (
 	RuleContained        = "contained"
 	RuleDivergent        = "divergent"
 	RuleDoctor           = "doctor"
+	RuleKeptCondition    = "kept_condition"
 	RuleDoubted          = "doubted"
 	RuleDowntime         = "downtime"
 	RuleDurability       = "durability"

@@ -40,7 +40,7 @@ type Step struct {
 	// forgets that afterwards, and no fence that clients wait for has time for the question.
 	ReadsStart bool `json:"-"`
 	// Settings are the variables of SetVariables and ConfigureApplier. RestoreSyncing sets those
-	// that still have their value from the start of the server.
+	// that still have their value from the start of the server, and Promote all that it may.
 	Settings []Setting `json:"-"`
 	// Events are those of the old primary (Promote), of which the disabled ones stay disabled; nil:
 	// unknown. With SetWritable, the events are enabled again that were enabled before.

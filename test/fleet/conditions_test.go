@@ -157,6 +157,7 @@ func (x *conditionLab) breaches() map[string]breach {
 			x.restart(x.replica)
 		}},
 		condition.BinaryLog:    inOptionFile("_updates = ON", spelled.Replace("--log-slave-updates=0")),
+		condition.FlushMethod:  inOptionFile("innodb_flush_method from the option file", "--innodb-flush-method=nosync"),
 		condition.BinlogFormat: {do: func() { x.restart(x.replica, "--binlog-format=STATEMENT") }},
 		condition.BinlogFilters: {do: func() {
 			x.release()

@@ -1,9 +1,14 @@
 package world
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/sidecar"
 )
 
 // A commit is in progress when MySQL begins to shut down, and reaches the binary log only after the
@@ -73,4 +78,35 @@ func (w *World) delayNextCommit(t *testing.T, s *server) (user *node) {
 		t.Fatal("no client writes")
 	}
 	return user
+}
+
+// A pause keeps the failover from fencing. The commit reaches the binary log after MySQL has
+// dropped its replicas.
+func TestAShutdownIsFencedAlthoughNoFailoverBegins(t *testing.T) {
+	inWorkshop(t, Options{Seed: 1, SemiSync: true, MySQL: true, IsJudged: true}, nil, func(w *workshop) {
+		if err := w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
+			_, err := s.Pause(ctx, Cluster, api.PauseRequest{By: "ana", Duration: policy.Duration(20 * time.Second)})
+			return err
+		}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.Wait(6 * time.Second)
+		old := w.servers[0]
+		w.delayNextCommit(w.t, old)
+		end := old.beginShutdown()
+		w.Wait(closingTime)
+		w.mu.Lock()
+		clear(old.attached)
+		w.mu.Unlock()
+		w.Wait(100 * time.Millisecond)
+		end()
+		w.Wait(15 * time.Second)
+		w.mu.Lock()
+		last := w.checks.now.Last()
+		w.mu.Unlock()
+		if last == nil || !last.Intent.Guarantee.Holds {
+			w.t.Errorf("the last recovery is %+v: %s", last, w.sentence())
+		}
+		old.restart(false)
+	})
 }

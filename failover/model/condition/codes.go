@@ -5,6 +5,7 @@ package condition
 // The codes in the policy, the doctor and the documentation.
 const (
 	Durability        = "durability"
+	FlushMethod       = "flush_method"
 	ReadOnlyAtBoot    = "read_only_at_boot"
 	PrivilegedAccount = "privileged_account"
 	TableEngine       = "table_engine"

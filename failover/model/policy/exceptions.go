@@ -17,7 +17,7 @@ type Exception struct {
 
 // AcceptableConditions are the codes that an [Exception] may name.
 var AcceptableConditions = []string{
-	"binary_log", "binlog_filters", "binlog_format", "channel_failover", "durability", "privileged_account",
+	"binary_log", "binlog_filters", "binlog_format", "channel_failover", "durability", "flush_method", "privileged_account",
 	"proxy_other_hostgroup", "proxy_retry_rule", "read_only_at_boot", "relay_log", "semi_sync_at_start", "skipped_errors",
 	"table_engine",
 }

@@ -72,7 +72,7 @@ func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
 		return d
 	}
 	d.Intent = newIntent(c, model.KindFailover, &ch, why.Message)
-	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeRanking(d.Candidates))
+	d.Intent.Code, d.Intent.Evidence = why.Code, slices.Concat(why.Evidence, describeChoice(c, &ch))
 	d.Message = fmt.Sprintf("%s: %s; failing over to %s", c.Snapshot.Cluster, why.Message, ch.Best.Addr)
 	return d
 }
@@ -104,7 +104,7 @@ func decideRequestedFailover(c *assess.Cluster) model.Decision {
 	d.Overridden = slices.Concat(ch.Overridden, postponements(c))
 	d.Intent = newIntent(c, model.KindFailover, &ch, RequestReason(c, len(ch.Overridden) > 0))
 	d.Intent.Evidence = slices.Concat(c.ObserverEvidence(c.Primary), c.ReplicaEvidence(c.PrimaryAddr),
-		describeRanking(d.Candidates))
+		describeChoice(c, &ch))
 	d.Message = fmt.Sprintf("%s: failing over from %s to %s, requested by %s", c.Snapshot.Cluster, c.PrimaryAddr, ch.Best.Addr,
 		byWhom(req))
 	return d
@@ -140,6 +140,20 @@ func postponements(c *assess.Cluster) []model.Refusal {
 	return xslices.Filter(promotion.FailoverGuards(c), func(r model.Refusal) bool {
 		return slices.Contains([]string{model.RulePaused, model.RulePrimaryDowntime, model.RuleAntiFlap}, r.Rule)
 	})
+}
+
+// describeChoice returns the ranking, and what the statement about the loss does not cover.
+func describeChoice(c *assess.Cluster, ch *promotion.Choice) []string {
+	lines := describeRanking(ch.List())
+	for _, r := range c.ExposureOf(ch.Best.Server).Others {
+		if r.Node != "" {
+			lines = append(lines, assess.DescribeRisk(r))
+		}
+	}
+	if words := c.Reservations(); words != "" {
+		lines = append(lines, words)
+	}
+	return lines
 }
 
 // describeRanking explains the order of the best candidates, for the history.

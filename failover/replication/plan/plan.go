@@ -159,7 +159,7 @@ func (p *Planner) promote(proxyWait ...model.Step) {
 			p.In.From, p.WhyMayCommit())
 	}
 	step := model.Step{Kind: model.Promote, Target: p.target, SemiSync: plan, Events: eventsOf(p, p.In.From),
-		EventsOf: p.In.From, Reason: why}
+		EventsOf: p.In.From, Settings: p.SyncingForPromotion(to), Reason: why}
 	step.BlocksWrites = p.replacesFailedPrimary && p.FailedPromotion(p.target) != nil // no other server is fit
 	p.add(slices.Concat(proxyWait, []model.Step{step}, p.followBeside(to))...)
 }

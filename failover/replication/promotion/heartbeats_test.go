@@ -66,6 +66,10 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		{"a replica may have lost it", semiSync(scene.Three().Change("c", func(st *topology.State) {
 			st.Boot, st.Uptime = "2", topology.Duration(time.Minute)
 		}), large), false},
+		{"a KILL has just confirmed it", semiSync(scene.Three(), func(st *topology.State) {
+			large(st)
+			st.Unguarded, st.Recent = st.Executed, st.Executed
+		}), false},
 		{"it was committed without semi-sync", semiSync(scene.Three(), func(st *topology.State) {
 			large(st)
 			st.Unguarded = st.Executed

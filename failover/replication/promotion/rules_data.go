@@ -92,6 +92,23 @@ var dataRules = []rule{
 	},
 	{
 		Problem: model.Problem{
+			Rule: model.RuleKeptCondition, IsWaivable: true, KeepsGuarantee: true,
+			RefusalTitle: "SUBJECT would become the primary with an unsafe setting",
+			Meaning: "The server does not sync each commit, and Remora may not change that. Or somebody has changed a " +
+				"variable that Remora needs in ProxySQL. A switchover is refused, and a failover records it.",
+			Remedy: "Run `remora doctor`, and follow its advice.",
+			Effect: "writes on SERVER can be lost or repeated in a later failure",
+		},
+		check: "complete data", cost: harmsService,
+		find: func(s *selection, x *Candidate) *reason.Reason {
+			if !s.beginsSwitchover() {
+				return nil
+			}
+			return s.WhyNotKept(x.Server)
+		},
+	},
+	{
+		Problem: model.Problem{
 			Rule:         model.RuleForgotten,
 			RefusalTitle: "SUBJECT has lost part of its GTID history",
 			Meaning: "Some transactions that the server applied are missing from its GTID set. The server's data " +

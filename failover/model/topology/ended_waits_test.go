@@ -1,0 +1,34 @@
+package topology_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/topology"
+)
+
+func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
+	for counters, want := range map[topology.WaitCounters]string{
+		{}:                            "0-1-5",
+		{Ended: 3, Acks: 1}:           "0-1-5",
+		{Ended: 1}:                    "0-1-9",
+		{Ended: 3, Acks: 1, Kills: 1}: "0-1-9",
+		{Fallbacks: 1}:                "0-1-9",
+	} {
+		var h topology.History
+		at := time.Now()
+		read := func(executed string, waits topology.WaitCounters) *topology.State {
+			at = at.Add(200 * time.Millisecond)
+			return h.Note(&topology.State{Flavor: "mariadb", Executed: gtid.MustParse(executed), Waits: waits,
+				SemiSync: topology.SemiSync{SourceEnabled: true, SourceActive: true, WaitsWithoutReplicas: true, Waiting: 1,
+					Timeout: topology.Duration(1000000 * time.Hour)}}, at)
+		}
+		read("0-1-5", topology.WaitCounters{})
+		read("0-1-6", topology.WaitCounters{})
+		read("0-1-9", counters)
+		if got := read("0-1-12", counters).Unguarded.String(); got != want {
+			t.Errorf("after %+v, clients may know %s, want %s", counters, got, want)
+		}
+	}
+}
