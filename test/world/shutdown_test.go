@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar"
 )
 
@@ -85,7 +85,7 @@ func (w *World) delayNextCommit(t *testing.T, s *server) (user *node) {
 func TestAShutdownIsFencedAlthoughNoFailoverBegins(t *testing.T) {
 	inWorkshop(t, Options{Seed: 1, SemiSync: true, MySQL: true, IsJudged: true}, nil, func(w *workshop) {
 		if err := w.ask(func(ctx context.Context, s *sidecar.Sidecar) error {
-			_, err := s.Pause(ctx, Cluster, api.PauseRequest{By: "ana", Duration: policy.Duration(20 * time.Second)})
+			_, err := s.Pause(ctx, Cluster, api.PauseRequest{By: "ana", For: topology.Duration(20 * time.Second)})
 			return err
 		}); err != nil {
 			w.t.Fatal(err)

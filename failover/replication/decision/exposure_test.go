@@ -106,7 +106,7 @@ func TestAPromotionEstablishesWhatRemoraKeeps(t *testing.T) {
 	for name, b := range map[string]*scene.Builder{
 		"a switchover": unsynced(true, true).Ask(switchover), "a failover": unsynced(true, true).Kill("a"),
 	} {
-		steps := slices.Concat(plan.Remaining(b.Begin().Until(t, model.Promote).Assessed())...)
+		steps := slices.Concat(plan.Remaining(b.Begin().Assessed())...)
 		if !slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == model.Promote && len(s.Settings) == 2 }) {
 			t.Errorf("%s: %+v", name, steps)
 		}
