@@ -117,3 +117,18 @@ func TestTemporaryChangesSurviveTheLeader(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyAPromotionChangesTheSyncingThatAPersonHasSet(t *testing.T) {
+	replica := startReplication(t, lab.Spec{Servers: 2}).Servers[1]
+	must(t, replica.Exec(testContext(t), "SET GLOBAL sync_binlog=7"))
+	for _, tt := range []struct {
+		kind model.StepKind
+		want string
+	}{{model.RestoreSyncing, "7"}, {model.Promote, "1"}} {
+		twice(t, servers(t, testConfig()), model.Step{Kind: tt.kind, Target: addr(replica),
+			Settings: []model.Setting{{Method: model.SetGlobal, Name: "sync_binlog", Value: "1"}}})
+		if row, err := replica.Row(testContext(t), "SELECT @@sync_binlog AS n"); row["n"] != tt.want {
+			t.Errorf("after %s, sync_binlog is %s, %v", tt.kind, row["n"], err)
+		}
+	}
+}
