@@ -54,8 +54,8 @@ type Condition struct {
 	// Danger is what can happen if it is not met. It is empty if Remora reports no risk of it.
 	Danger string
 	harm   harm
-	// isTested is true if only the tests of the leader read the evidence. The ledger then remembers it.
-	isTested bool
+	// isRemembered is true if the ledger keeps its risks, because no probe reads the evidence.
+	isRemembered bool
 	// find returns the places where the evidence refutes it. It is nil if no evidence exists, or if
 	// Remora restores the condition at once, whoever has changed it.
 	find func(*Cluster) []model.Risk
@@ -79,16 +79,16 @@ var Conditions = []Condition{
 	{Code: "hostgroups", Promises: []int{1}, Kind: Kept},
 	{Code: condition.ProxyRetries, Promises: []int{16}, Kind: Kept, Danger: runTwice, find: onProxies(retryingVariable)},
 	{Code: condition.ProxyKills, Promises: []int{4}, Kind: Kept, Danger: notCopied, harm: endsGuarantee,
-		find: onProxies(killing)},
+		find: onProxies(killing), isRemembered: true},
 
 	{Code: condition.PrivilegedAccount, Promises: []int{1, 4}, Kind: Checked, Danger: strayWrites, harm: doubtsAll,
-		find: onServers(privileged), names: accountNames, isTested: true},
+		find: onServers(privileged), names: accountNames, isRemembered: true},
 	{Code: condition.ReadOnlyAtBoot, Promises: []int{1}, Kind: Checked, Danger: strayWrites, harm: doubtsAll,
 		find: onServers(writableAtStart)},
 	{Code: condition.TableEngine, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
-		find: onServers(otherEngines), names: item, isTested: true},
+		find: onServers(otherEngines), names: item, isRemembered: true},
 	{Code: condition.FlushMethod, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
-		find: onServers(skipsFlushes), isTested: true},
+		find: onServers(skipsFlushes), isRemembered: true},
 	{Code: condition.Doubted, Promises: []int{4}, Kind: Checked, Danger: notCopied, // see [Cluster.ExposureOf]
 		find: onServers(doubted)},
 	{Code: condition.BinaryLog, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsServer,
@@ -98,24 +98,24 @@ var Conditions = []Condition{
 	{Code: condition.BinlogFilters, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
 		find: onServers(filtered)},
 	{Code: condition.BinlogEngine, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
-		find: onServers(logInInnoDB), isTested: true},
+		find: onServers(logInInnoDB), isRemembered: true},
 	{Code: condition.RelayLog, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
-		find: onServers(discardingRelayLog), isTested: true},
+		find: onServers(discardingRelayLog), isRemembered: true},
 	{Code: condition.SkippedErrors, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsServer,
-		find: onServers(skipping), isTested: true},
+		find: onServers(skipping), isRemembered: true},
 	{Code: condition.ChannelFailover, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
-		find: onServers(failingOver), isTested: true},
+		find: onServers(failingOver), isRemembered: true},
 	{Code: condition.SemiSyncAtStart, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
 		find: onServers(acknowledgingAtStart)},
 	{Code: condition.Acknowledger, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
 		find: onServers(foreignAcknowledgers)},
 	{Code: condition.ProxyTimeLimit, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
-		find: onProxies(limiting)},
+		find: onProxies(limiting), isRemembered: true},
 	{Code: condition.ProxyRetryRule, Promises: []int{16}, Kind: Checked, Danger: runTwice, find: onProxies(retryingRule)},
 	{Code: condition.OtherHostgroup, Promises: []int{1}, Kind: Checked, Danger: strayWrites, harm: doubtsAll,
-		find: onProxies(otherHostgroups), names: item},
+		find: onProxies(otherHostgroups), names: item, isRemembered: true},
 	{Code: condition.ProxyConflict, Promises: []int{1}, Kind: Checked, Danger: strayWrites, harm: doubtsAll,
-		find: onProxies(conflicting)},
+		find: onProxies(conflicting), isRemembered: true},
 
 	{Code: "disks", Promises: []int{4}, Kind: Unknowable},
 	{Code: "direct_clients", Promises: []int{1, 4}, Kind: Unknowable},
@@ -142,41 +142,14 @@ func (c *Cluster) risksOf(isWanted func(Condition) bool) (list []model.Risk) {
 		if row.find == nil || !isWanted(row) {
 			continue
 		}
-		for _, r := range append(row.find(c), c.rememberedRisks(row.Code)...) {
+		found := row.find(c)
+		for _, r := range append(found, c.rememberedRisks(row.Code, found)...) {
 			r.Condition = row.Code
 			r.IsAccepted = c.Policy.Accepts(row.Code, row.namesOf(r)...)
 			list = append(list, r)
 		}
 	}
 	return list
-}
-
-// rememberedRisks returns what an earlier leader has found on the servers that this one has not
-// tested. The leader often fails together with the primary.
-func (c *Cluster) rememberedRisks(code string) (list []model.Risk) {
-	for _, s := range c.Servers {
-		n := slices.IndexFunc(s.Record.Risks, func(r model.Risk) bool { return r.Condition == code })
-		if n >= 0 && !s.wasTested() {
-			list = append(list, s.Record.Risks[n])
-		}
-	}
-	return list
-}
-
-// updateRisks records the first risk of each tested condition that the policy does not accept.
-func (c *Cluster) updateRisks() {
-	if len(c.ServerTests) == 0 {
-		return
-	}
-	risks := firstOfEachPlace(c.risksOf(func(row Condition) bool { return row.isTested }))
-	for _, s := range xslices.Filter(c.Servers, (*Server).wasTested) {
-		s.Record.Risks = nil
-		for _, r := range risks {
-			if r.Server == s.Addr {
-				s.Record.Risks = append(s.Record.Risks, r)
-			}
-		}
-	}
 }
 
 // firstOfEachPlace keeps one risk for each condition and place, and none that the policy accepts.

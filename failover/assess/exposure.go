@@ -35,11 +35,11 @@ func (c *Cluster) ExposureOf(to *Server) Exposure {
 		from = c.Intent.From
 	}
 	e := Exposure{Guarantee: c.Guarantee(to), Doubts: c.doubtsAboutRows(to.Addr, from)}
-	for _, r := range c.OpenRisks() {
+	for _, r := range c.openRisks() {
 		row := ConditionOf(r.Condition)
-		isInvolved := row.harm == doubtsAll || r.Server == to.Addr || r.Server == from
+		isInvolved := row.harm == doubtsAll || r.Node != "" || r.Server == to.Addr || r.Server == from
 		switch {
-		case r.Condition == condition.Doubted, row.endsGuaranteeOf(from, r): // already said
+		case r.Condition == condition.Doubted, row.endsGuaranteeOf(from, r) && !e.Guarantee.Holds: // already said
 		case row.harm != harmless && isInvolved:
 			e.Doubts = append(e.Doubts, DescribeRisk(r))
 		default:
@@ -61,9 +61,9 @@ func (c *Cluster) doubtsAboutRows(to, from topology.Addr) (list []string) {
 	return list
 }
 
-// OpenRisks returns one risk for each condition and place that the policy does not accept. During a
+// openRisks returns one risk for each condition and place that the policy does not accept. During a
 // recovery, it includes those of its start, because the evidence is gone with the old primary.
-func (c *Cluster) OpenRisks() []model.Risk {
+func (c *Cluster) openRisks() []model.Risk {
 	risks := c.Risks()
 	if in := c.Intent; in != nil {
 		risks = append(risks, xslices.Filter(in.Risks, func(r model.Risk) bool {
@@ -71,6 +71,18 @@ func (c *Cluster) OpenRisks() []model.Risk {
 		})...)
 	}
 	return firstOfEachPlace(risks)
+}
+
+// RisksToRecord returns the open risks, and the first accepted one by which a failover can lose
+// rows.
+func (c *Cluster) RisksToRecord() []model.Risk {
+	accepted, found := xslices.Find(c.Risks(), func(r model.Risk) bool {
+		return r.IsAccepted && ConditionOf(r.Condition).harm != harmless
+	})
+	if found {
+		return append(c.openRisks(), accepted)
+	}
+	return c.openRisks()
 }
 
 // endsGuaranteeOf reports whether a risk lets a primary confirm commits that no replica has.

@@ -20,7 +20,9 @@ func (c *Cluster) Guarantee(to *Server) model.Guarantee {
 	case c.IsNewRouteCommitted():
 		return c.Intent.Guarantee
 	}
-	return c.Intent.Guarantee.And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
+	// A proxy reports its settings only every few seconds.
+	return c.Intent.Guarantee.And(guaranteeUnless(c.whyRiskEndsGuarantee(""))).
+		And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
 }
 
 func guaranteeUnless(why *reason.Reason) model.Guarantee {
@@ -45,9 +47,26 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 		return reason.New("the primary does not write every transaction to its binary log")
 	case c.hasWaitedTooLong():
 		return c.describeLongWait()
+	case c.mayLackReleasedCommits():
+		return reason.New("a commit may have returned without an acknowledgement, as after a KILL, and no replica has it")
 	}
+	return c.whyRiskEndsGuarantee(c.PrimaryAddr)
+}
+
+// mayLackReleasedCommits reports whether a failover is due, and the replicas lack a part of
+// [topology.State.Released]. A primary that works sends them at once.
+func (c *Cluster) mayLackReleasedCommits() bool {
+	rest := c.Primary.state.Released
+	for _, r := range c.DirectReplicas {
+		rest = rest.Subtract(r.state.Received())
+	}
+	return !rest.Empty() && c.NeedsFailover()
+}
+
+// whyRiskEndsGuarantee names such a risk of a proxy or of a primary, which may be empty.
+func (c *Cluster) whyRiskEndsGuarantee(primary topology.Addr) *reason.Reason {
 	for _, r := range c.risksOf(func(row Condition) bool { return row.harm == endsGuarantee }) {
-		if ConditionOf(r.Condition).endsGuaranteeOf(c.PrimaryAddr, r) {
+		if ConditionOf(r.Condition).endsGuaranteeOf(primary, r) {
 			return reason.New(DescribeRisk(r))
 		}
 	}

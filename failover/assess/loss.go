@@ -285,8 +285,8 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 	if (waits && st.Flavor == "mariadb") || c.Primary.Fresh() {
 		told = st.ReceivedEarlier()
 	}
-	if waits && !c.Primary.Fresh() {
-		told = told.Union(st.Unguarded)
+	if !c.Primary.Fresh() {
+		told = told.Union(st.Released)
 	}
 	known := c.history(st, told)
 	switch has := final.Contains(known); {
@@ -311,7 +311,7 @@ func (c *Cluster) DescribeLacking(best *Server, final History) *reason.Reason {
 func (c *Cluster) lacksOnlyUnacknowledged(final History) bool {
 	st := c.Primary.state
 	wereCommitsWaiting := st.GuardedFor > 0 && st.SemiSync.Waiting > 0 && st.SemiSync.WaitPoint == model.AfterSync
-	if !wereCommitsWaiting || final.Contains(c.history(st, st.Unguarded)) != Yes {
+	if !wereCommitsWaiting || final.Contains(c.history(st, st.Unguarded.Union(st.Released))) != Yes {
 		return false
 	}
 	mayHaveHadMore := func(r *Server) bool { return !r.Fresh() || c.mayHaveDiscarded(r) }

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	// A closed port with connected replicas may be a shutdown between these times after the last
 	// answer. Earlier it may be a crash that the replicas have not reported yet, and later a firewall.
 	suspectedFrom, suspectedUntil = 3 * time.Second, 15 * time.Second
+	// refutedAfter is when connected replicas disprove it. Until then they may read their buffers.
+	refutedAfter = time.Minute
 )
 
 // IsShuttingDown reports whether the primary has told a sidecar that it shuts down, and has refused
@@ -33,7 +36,9 @@ func (c *Cluster) IsShuttingDown() bool {
 		return true // a sidecar that has restarted has forgotten the sign
 	}
 	return c.Traits.ConfirmsOnShutdown && slices.ContainsFunc(c.Primary.Views, func(v topology.View) bool {
-		return v.IsShuttingDown && c.Primary.ReadAt.Sub(v.At) < time.Second
+		// The others notice it within a probe. If they still read the server then, it has restarted.
+		isNew := v.Reach == topology.Refused && v.Failures <= 2 && c.Primary.ReadAt.Sub(v.At) < time.Second
+		return v.IsShuttingDown && (isNew || !c.Primary.Fresh())
 	})
 }
 
@@ -61,28 +66,27 @@ func (c *Cluster) NextShutdown() *model.Shutdown {
 		next.IsAnnounced = true
 	case c.Primary.Fresh():
 		return nil
-	case c.Shutdown != nil && !hasReceivers:
+	case c.Shutdown != nil && (!hasReceivers || silence < refutedAfter):
 	case !isSuspected || !c.MayBeShuttingDown():
 		return nil
 	}
-	if next.Outcome != model.ShutdownHarmless && c.primaryReading() != nil {
-		next.Outcome = c.outcomeOfShutdown(&next)
+	if next.Outcome == model.ShutdownHarmless || c.primaryReading() == nil {
+		return &next
+	}
+	if outcome := c.outcomeOfShutdown(); outcome != "" || hasReceivers { // the last word of the replicas counts
+		next.Outcome = outcome
 	}
 	return &next
 }
 
 // outcomeOfShutdown judges whether a client can get the answer to a commit that no replica has.
-func (c *Cluster) outcomeOfShutdown(stored *model.Shutdown) model.ShutdownOutcome {
-	receivers := c.Receivers(c.PrimaryAddr)
-	haveWholeLog := stored.Outcome == model.ShutdownInDoubt // the last word of the replicas counts
-	if len(receivers) > 0 {
-		haveWholeLog = !slices.ContainsFunc(receivers, func(r *Server) bool { return !c.hasWholeLog(r) })
-	}
-	isFenced, direct := c.wasFencedInTime(), c.directClients()
+func (c *Cluster) outcomeOfShutdown() model.ShutdownOutcome {
+	hasWholeLog := slices.ContainsFunc(c.Receivers(c.PrimaryAddr), c.hasWholeLog)
+	isFenced, direct, hasEndedEarly := c.wasFencedInTime(), c.directClients(), c.hasEndedEarly()
 	switch {
-	case isFenced && (haveWholeLog || direct == No), c.hasEndedEarly():
+	case isFenced && (hasWholeLog || direct == No), hasEndedEarly && c.primaryReading().SemiSync.Waiting == 0:
 		return model.ShutdownHarmless
-	case haveWholeLog, isFenced && direct == Unknown:
+	case hasWholeLog, hasEndedEarly, isFenced && direct == Unknown:
 		return model.ShutdownInDoubt
 	}
 	return ""
@@ -95,10 +99,12 @@ func (c *Cluster) directClients() Answer {
 		return Yes
 	case t == nil || t.HasDirectClients == nil:
 		return Unknown
-	case *t.HasDirectClients:
-		return Yes
+	case !*t.HasDirectClients:
+		return No
+	case slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool { return p.Agent }):
+		return Unknown // the test cannot tell their sessions from direct ones
 	}
-	return No
+	return Yes
 }
 
 // wasFencedInTime reports whether all proxies were fenced while MySQL still made its commits wait:
@@ -166,8 +172,8 @@ func (c *Cluster) MayHaveReleasedCommits() *reason.Reason {
 	case shutdown != nil && shutdown.Outcome != "":
 		return nil
 	case shutdown != nil && !c.wereCommitsWaiting():
-		return reason.Newf("primary %s began to shut down before its replicas had its whole binary log, and Remora "+
-			"could not fence all its clients in time. MySQL then reports waiting commits as successful", c.PrimaryAddr)
+		return reason.Newf("%s before a replica had its whole binary log, and Remora could not fence all its "+
+			"clients in time. MySQL then reports waiting commits as successful", c.describeShutdown(shutdown))
 	case !c.wereCommitsWaiting(), c.wasFencedBefore(c.Primary.ReadAt) && c.directClients() != Yes:
 		return nil
 	}
@@ -194,8 +200,15 @@ func (c *Cluster) whyShutdownEndsGuarantee() *reason.Reason {
 		return nil
 	}
 	willFence := c.Intent == nil && len(c.Receivers(c.PrimaryAddr)) > 0 && c.mayLeaveDuringShutdown()
-	return reason.If(!willFence, "primary %s has shut down, and Remora cannot show that all its clients were fenced "+
-		"before MySQL stopped to wait for the replicas", c.PrimaryAddr)
+	return reason.If(!willFence, "%s, and Remora cannot show that all its clients were fenced while its commits "+
+		"still waited for a replica", c.describeShutdown(shutdown))
+}
+
+func (c *Cluster) describeShutdown(s *model.Shutdown) string {
+	if s.IsAnnounced {
+		return fmt.Sprintf("primary %s began to shut down", c.PrimaryAddr)
+	}
+	return fmt.Sprintf("primary %s may have begun to shut down", c.PrimaryAddr)
 }
 
 // mayLeaveDuringShutdown reports whether a primary that shuts down counts as dead, although its

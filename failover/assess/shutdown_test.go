@@ -93,6 +93,7 @@ func TestAShutdownKeepsTheGuaranteeOnlyIfTheFenceCameFirst(t *testing.T) {
 		"also, but nothing waits":       {func(b *scene.Builder) { missOne(b); haveAll(b) }, inDoubt},
 		"direct clients":                {direct, refused},
 		"they have nothing to wait for": {func(b *scene.Builder) { direct(b); haveAll(b) }, holds},
+		"the clients of an agent":       {func(b *scene.Builder) { direct(b); b.ProxyOf("s2").Agent = true }, inDoubt},
 		"unknown clients":               {func(b *scene.Builder) { b.Case.ServerTests = nil }, inDoubt},
 		"no replica was connected":      {waitAlone, refused},
 		"the fence was older than that": {func(b *scene.Builder) { waitAlone(b); fenceAfter(b, -time.Second) }, holds},
@@ -125,6 +126,17 @@ func TestAShutdownKeepsTheGuaranteeOnlyIfTheFenceCameFirst(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: %s, want %s; the record is %+v", name, got, tt.want, b.Case.Shutdown)
+		}
+	}
+}
+
+func TestASidecarThatMissesARestartFencesNothing(t *testing.T) {
+	for failures, want := range map[int]bool{1: true, 50: false} {
+		b := scene.Three().OnMySQL().SemiSync(1)
+		v := &b.Inst("a").Views[0]
+		v.IsShuttingDown, v.Reach, v.Failures = true, topology.Refused, failures
+		if got := b.Assessed().NextShutdown(); (got != nil) != want {
+			t.Errorf("after %d failures: %+v", failures, got)
 		}
 	}
 }

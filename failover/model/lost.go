@@ -79,7 +79,9 @@ func (r *Recovery) lossInWords() Loss {
 	isFailover := r.Intent.Kind == KindFailover && r.Outcome.HasPromoted()
 	switch {
 	case isFailover && r.Intent.Guarantee.Holds:
-		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)", Certainty: CertaintyKnown}
+		hasException := slices.ContainsFunc(r.Intent.Risks, func(x Risk) bool { return x.IsAccepted })
+		return Loss{Summary: "no acknowledged transactions (durability: semi_sync)" +
+			phrase.When(hasException, ", apart from the risks that the policy accepts"), Certainty: CertaintyKnown}
 	case r.Outcome == InProgress:
 		return Loss{Summary: "not known yet", Certainty: CertaintyUnknown}
 	case !r.IsCompared && (isFailover || r.Intent.Kind == KindOutage):

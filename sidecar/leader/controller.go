@@ -59,6 +59,8 @@ type Controller struct {
 	passwordTestedAt time.Time
 	// replicatesSince is since when replicas with a manual state have been seen replicating.
 	replicatesSince map[topology.Addr]time.Time
+	// unstoredShutdown replaces that of the ledger until `remora fleet upgrade`.
+	unstoredShutdown atomic.Pointer[model.Shutdown]
 	// failedChecks are the reasons against the last attempt of manageWhenReady.
 	failedChecks atomic.Pointer[[]model.Refusal]
 

@@ -14,6 +14,9 @@ import (
 
 // WithLeaderState adds to an input what only the leader remembers, such as earlier attempts.
 func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
+	if c.Shutdown == nil {
+		c.Shutdown = ctl.unstoredShutdown.Load()
+	}
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.Remember(&c, time.Now())
 	c.Attempts = ctl.runner.Attempts.During(c.Intent)

@@ -21,10 +21,18 @@ const largestRecord = 64 << 10
 // the proxies, so it comes before all else, and needs no confirmed reading.
 func (ctl *Controller) recordShutdown(ctx context.Context, c *assess.Cluster) bool {
 	next := c.NextShutdown()
-	if reflect.DeepEqual(next, c.Shutdown) || (next == nil && c.Intent != nil) {
+	isStored := ctl.Ports.Consensus.State().Has(ledger.FeatureShutdown)
+	if isStored {
+		ctl.unstoredShutdown.Store(nil)
+	}
+	if reflect.DeepEqual(next, c.Shutdown) || (next == nil && c.Intent != nil && isStored) {
 		return false
 	}
-	return ctl.Ports.Consensus.State().Has(ledger.FeatureShutdown) && ctl.commit(ctx, "shutdown not recorded",
+	if !isStored { // there is no fence, but the verdict must last
+		ctl.unstoredShutdown.Store(next)
+		return true
+	}
+	return ctl.commit(ctx, "shutdown not recorded",
 		ledger.Command{NoteShutdown: &ledger.NoteShutdown{Cluster: ctl.cluster, Server: c.PrimaryAddr, Shutdown: next}})
 }
 

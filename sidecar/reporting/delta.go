@@ -166,7 +166,7 @@ func sameLosses(x, y *topology.State) bool {
 func sameReplication(x, y *topology.State) bool {
 	sameSources := slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
 	return sameSources && sameUpstream(x.Upstream, y.Upstream) && sameReplicas(x, y) &&
-		sameSemiSync(x.SemiSync, y.SemiSync) && x.Unguarded.Equal(y.Unguarded)
+		sameSemiSync(x.SemiSync, y.SemiSync) && x.Released.Equal(y.Released)
 }
 
 func sameUpstream(x, y *topology.Source) bool {

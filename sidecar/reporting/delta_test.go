@@ -33,6 +33,7 @@ var ignoredFields = map[string]string{
 	"State.FormerBootID":        "changes with a restart, which is sent",
 	"State.LostInRestart":       "changes with Lost or with a restart, which are sent",
 	"State.RestartGap":          "changes with a restart, which is sent",
+	"State.Unguarded":           "changes only with semi-sync, which is sent; an older value refuses more",
 	"State.Waits":               "stays in the sidecar",
 	"State.LostFor":             "grows with time; it is compared with the time of its own reading",
 	"State.UnchangedFor":        "grows with time; it is compared with the time of its own reading",

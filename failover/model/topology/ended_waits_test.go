@@ -10,8 +10,8 @@ import (
 
 func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
 	for counters, want := range map[topology.WaitCounters]string{
-		{}:                            "0-1-5",
-		{Ended: 3, Acks: 1}:           "0-1-5",
+		{}:                            "",
+		{Ended: 3, Acks: 1}:           "",
 		{Ended: 1}:                    "0-1-9",
 		{Ended: 3, Acks: 1, Kills: 1}: "0-1-9",
 		{Fallbacks: 1}:                "0-1-9",
@@ -27,7 +27,7 @@ func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
 		read("0-1-5", topology.WaitCounters{})
 		read("0-1-6", topology.WaitCounters{})
 		read("0-1-9", counters)
-		if got := read("0-1-12", counters).Unguarded.String(); got != want {
+		if got := read("0-1-12", counters).Released.String(); got != want {
 			t.Errorf("after %+v, clients may know %s, want %s", counters, got, want)
 		}
 	}

@@ -114,6 +114,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	complete.LogTruncated, complete.LostTail = h.isTruncated(st), h.noteLostTail(st, at)
 	complete.Applier = measureApplier(h.last, st, at.Sub(h.at))
 	complete.noteGuarded(h.last, at.Sub(h.at))
+	complete.noteReleased(h.last)
 	h.last, h.at, h.hostSeen = &complete, at, at
 	return h.last
 }
@@ -203,17 +204,23 @@ func (s *State) noteGuarded(before *State, age time.Duration) {
 	const longestGap = 5 * time.Second // semi-sync may have been off in a longer one
 	waitsInBoth := s.SemiSync.WaitsWithoutLimit() && before.SemiSync.WaitsWithoutLimit()
 	mayHaveChanged := s.RestartedSince(before.BootID()) || s.SemiSync.Clients != before.SemiSync.Clients || age > longestGap
-	if s.Flavor != "mariadb" {
+	if s.Flavor != "mariadb" || !waitsInBoth || mayHaveChanged {
 		return
 	}
-	if waitsInBoth && !mayHaveChanged {
-		s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
-		if before.GuardedFor == 0 {
-			s.Unguarded = before.Received()
-		}
+	s.Unguarded, s.GuardedFor = before.Unguarded, before.GuardedFor+Duration(age)
+	if before.GuardedFor == 0 {
+		s.Unguarded = before.Received()
 	}
-	if s.mayHaveEndedWaits(before) {
-		s.Unguarded = s.Received()
+}
+
+// noteReleased sets Released from the reading before.
+func (s *State) noteReleased(before *State) {
+	switch {
+	case !s.SemiSync.SourceEnabled || s.RestartedSince(before.BootID()):
+	case s.mayHaveEndedWaits(before):
+		s.Released = s.Received()
+	default:
+		s.Released = before.Released.Intersect(s.Received())
 	}
 }
 
@@ -273,13 +280,14 @@ func (s *State) withBootHistory(o *State, age time.Duration) *State {
 	filters := cmp.Or(s.BinlogFilters, o.BinlogFilters) // only a restart changes them, but their query can fail
 	gap := s.LogGap.Union(o.LogGap.Intersect(s.Executed))
 	knowsSameDamage := isTruncated == s.LogTruncated && tail.Equal(s.LostTail) && gap.Equal(s.LogGap)
-	kept := cmp.Or(s.KeptCommitsOf, o.KeptCommitsOf)
+	kept, released := cmp.Or(s.KeptCommitsOf, o.KeptCommitsOf), s.Released.Union(o.Released.Intersect(s.Executed))
+	knowsSameDamage = knowsSameDamage && released.Equal(s.Released)
 	if knowsSameDamage && uptime == s.ObservedUptime && filters == s.BinlogFilters && kept == s.KeptCommitsOf {
 		return s
 	}
 	complete := *s
 	complete.ObservedUptime, complete.LogTruncated, complete.KeptCommitsOf = uptime, isTruncated, kept
-	complete.BinlogFilters, complete.LostTail, complete.LogGap = filters, tail, gap
+	complete.BinlogFilters, complete.LostTail, complete.LogGap, complete.Released = filters, tail, gap, released
 	return &complete
 }
 

@@ -100,8 +100,11 @@ type State struct {
 	UnchangedFor Duration `json:"unchanged_for,omitempty"`
 	// Waits are MariaDB's counters of the waits for acknowledgements. They stay in the sidecar.
 	Waits WaitCounters `json:"-"`
-	// Unguarded are the transactions that the server had GuardedFor ago, or when a wait was last ended
-	// by force. Since then each commit has waited for acknowledgements, from the same replicas.
+	// Released are the transactions that MariaDB had when a commit may last have returned without an
+	// acknowledgement, as after a KILL.
+	Released gtid.Set `json:"released,omitzero"`
+	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
+	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
 	Unguarded gtid.Set `json:"unguarded,omitzero"`
 	// GuardedFor is how long each commit has waited for the same replicas. It is 0 if commits do not
 	// wait.

@@ -192,7 +192,7 @@ func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason 
 		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Stopped: stoppedReplicas(c),
 			Positions: !c.UsesGTID, IsInStandby: c.Site.State == model.SiteStandby,
 			OutsideSources: c.OutsideSources(), Settings: manualSettings(c), Strangers: c.StrangersOf(c.Primary),
-			Risks: c.OpenRisks()},
+			Risks: c.RisksToRecord()},
 	}
 	if req := c.Request; req != nil {
 		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""

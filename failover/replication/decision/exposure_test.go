@@ -84,6 +84,21 @@ func TestTheReadinessTheDryRunAndTheRecordAgree(t *testing.T) {
 	})
 }
 
+func TestTheRiskOfAProxyOutlivesItsReport(t *testing.T) {
+	limit := func(p *topology.Proxy) { p.ShortLimit = "a limit is 1000 ms" }
+	gone := withFlaw(flaw{}, "").Proxy("s1", limit).Recorded().Proxy("s1", func(p *topology.Proxy) {
+		p.ShortLimit, p.Version = "", ""
+	})
+	for name, b := range map[string]*scene.Builder{
+		"its host has died":  gone.Kill("a").Begin(),
+		"its report is late": withFlaw(flaw{}, "").Kill("a").Begin().Proxy("s1", limit),
+	} {
+		if g := b.Until(t, model.CommitRoute).Case.Intent.Guarantee; g.Holds || !strings.Contains(g.Reason, "1000 ms") {
+			t.Errorf("%s: %+v", name, g)
+		}
+	}
+}
+
 func TestAPromotionEstablishesWhatRemoraKeeps(t *testing.T) {
 	unsynced := func(hasConsent, hasPrivilege bool) *scene.Builder {
 		b := withFlaw(flaws[1], "b")

@@ -68,7 +68,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		}), large), false},
 		{"a KILL has just confirmed it", semiSync(scene.Three(), func(st *topology.State) {
 			large(st)
-			st.Unguarded, st.Recent = st.Executed, st.Executed
+			st.Released, st.Recent = st.Executed, st.Executed
 		}), false},
 		{"it was committed without semi-sync", semiSync(scene.Three(), func(st *topology.State) {
 			large(st)
