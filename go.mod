@@ -6,7 +6,6 @@ go 1.27.3
 ignore ./web/node_modules
 
 require (
-	github.com/DataDog/go-sqllexer v0.2.8
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.162.8
 	github.com/chromedp/chromedp v0.25.0

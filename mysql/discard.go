@@ -22,6 +22,8 @@ import (
 type Revert struct {
 	Server topology.Addr
 	Set    gtid.Set
+	// Primary has the originals of the later transactions. If it is empty, the server's source has.
+	Primary topology.Addr
 	// FormerReplicas were read with another source, so their connections to the server are dead.
 	FormerReplicas []topology.Addr
 	// IsDry only checks the request. It cannot detect rows that were changed without a binary log.
@@ -82,6 +84,9 @@ func (a *actor) discard(ctx context.Context, request Revert) (Discarded, error) 
 	}
 	if request.IsDry {
 		p, err := a.planDiscard(ctx, r, request.Set, "")
+		if err == nil {
+			err = a.checkRevert(ctx, r.State, p.Revert, request.Primary)
+		}
 		return p.done, err
 	}
 	stood, err := a.stopReplication(ctx, r)
@@ -133,7 +138,7 @@ type discardPlan struct {
 // planDiscard reads the binary logs. With a directory, the plan has statements, and must be closed.
 func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.Set, dir string) (p discardPlan, err error) {
 	h := newHistory(r.State)
-	o := binlog.RevertOptions{Set: extra, Own: dialect.RevertID(r.State), TempDir: dir, History: h}
+	o := binlog.RevertOptions{Set: extra, Own: dialect.RevertID(r.State), TempDir: dir, History: h, IsLocal: isLocalTo(r.State)}
 	if err := a.readApplierSettings(ctx, &o); err != nil {
 		return p, err
 	}

@@ -64,8 +64,8 @@ func (a *actor) revertRows(ctx context.Context, request Revert) (mayHaveChanged 
 		return false, err
 	}
 	defer p.Close()
-	if p.Rows == 0 {
-		return false, nil
+	if err := a.checkRevert(ctx, r.State, p.Revert, request.Primary); err != nil || p.Rows == 0 {
+		return false, err
 	}
 	if err := a.endDumpThreads(ctx); err != nil {
 		return false, err

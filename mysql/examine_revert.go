@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/binlog"
 	"github.com/remora-ha/remora/mysql/dialect"
@@ -22,7 +23,7 @@ func (e *examiner) irreversibleTables(ctx context.Context, r *dialect.Reading) e
 	queries := xslices.Map(binlog.SurveyQueries(doctor.OfApplications), func(query string) string {
 		return e.session.Dialect.Limited(query, surveyTime)
 	})
-	logs := binlog.Logs{Server: e.session}
+	logs := binlog.Logs{Server: e.session, Flavor: gtid.Flavor(r.State.Flavor)}
 	list, isComplete, _ := logs.Survey(ctx, queries, time.Now().Add(surveyTime)) // after an error, it is incomplete
 	found := &e.found.Irreversible
 	found.IsIncomplete = !isComplete

@@ -35,12 +35,13 @@ func (s *Servers) SaveTransactions(ctx context.Context, addr topology.Addr, want
 			return err
 		}
 		saved.Saved, err = logs.Save(ctx, want, to, heartbeatTable)
-		mayBeUnlogged := saved.Purged.Empty() && r.State.Executed.Contains(want.Ends()) // a failed commit uses up a GTID
 		switch {
 		case err != nil:
 			return a.failedInBinlogs(err)
-		case saved.Found.Empty() && !mayBeUnlogged:
-			return a.failed("its binary logs do not contain the transactions %s", want)
+		case saved.Found.Empty() && !saved.Purged.Empty():
+			return a.failed("its binary logs do not contain the transactions %s: the oldest one begins after %s", want, saved.Purged)
+		case saved.Found.Empty() && !r.State.Executed.Contains(want.Ends()): // otherwise a failed commit has used up a GTID
+			return a.failed("its binary logs do not contain the transactions %s: it has executed only %s", want, r.State.Executed)
 		case !saved.Truncated:
 			saved.NotFound = missingFrom(r.State.Flavor, want.Subtract(saved.Purged), saved.Found)
 		}

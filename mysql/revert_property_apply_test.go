@@ -122,7 +122,15 @@ func (s *binlogScript) add(event *replication.BinlogEvent) error {
 			}
 		}
 	}
-	s.needsProgram = s.needsProgram || slices.Contains([]replication.EventType{replication.INTVAR_EVENT, replication.RAND_EVENT,
-		replication.USER_VAR_EVENT, replication.BEGIN_LOAD_QUERY_EVENT, replication.XA_PREPARE_LOG_EVENT}, event.Header.EventType)
+	s.needsProgram = s.needsProgram || slices.Contains(eventsForTheProgram, event.Header.EventType)
 	return nil
+}
+
+// eventsForTheProgram are those that binlogStatements cannot apply. A BINLOG statement accepts no
+// compressed event of MariaDB.
+var eventsForTheProgram = []replication.EventType{
+	replication.INTVAR_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT, replication.BEGIN_LOAD_QUERY_EVENT,
+	replication.XA_PREPARE_LOG_EVENT, replication.MARIADB_QUERY_COMPRESSED_EVENT,
+	replication.MARIADB_WRITE_ROWS_COMPRESSED_EVENT_V1, replication.MARIADB_UPDATE_ROWS_COMPRESSED_EVENT_V1,
+	replication.MARIADB_DELETE_ROWS_COMPRESSED_EVENT_V1,
 }

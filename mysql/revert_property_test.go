@@ -29,8 +29,8 @@ const (
 )
 
 // TestRevertProperties checks generated cases. A revert gives the earlier tables, or is refused and
-// changes nothing. Both saved copies give the later tables on another server. REMORA_SEED is the
-// first seed, and REMORA_N the number of seeds.
+// changes nothing. Both saved copies give the later tables on another server. Each third case is on
+// a replica whose primary continues. REMORA_SEED is the first seed, and REMORA_N the number of seeds.
 func TestRevertProperties(t *testing.T) {
 	count := 8
 	if n := os.Getenv("REMORA_N"); n != "" {
@@ -40,7 +40,11 @@ func TestRevertProperties(t *testing.T) {
 	}
 	checkCases(t, func(server workload.Server) (list []workload.Case) {
 		for i := range uint64(count) {
-			list = append(list, workload.Generate(suite.Seed()+i, server))
+			if seed := suite.Seed() + i; seed%3 == 0 {
+				list = append(list, workload.GenerateLater(seed, server))
+			} else {
+				list = append(list, workload.Generate(seed, server))
+			}
 		}
 		return list
 	})
@@ -58,6 +62,7 @@ func checkCases(t *testing.T, generate func(workload.Server) []workload.Case) {
 	l := lab.ForTest(t, lab.Options{})
 	b := &revertBench{old: newCaseServer(t, l, "old"), other: newCaseServer(t, l, "other"), servers: quietServers(t)}
 	mayRescue(t, b.old.Server, true)
+	mayRescue(t, b.other.Server, false)
 	b.server = workload.Server{MariaDB: b.old.Flavor() == lab.MariaDB,
 		Release: (&dialect.Reading{State: look(t, b.old.Server)}).Release()}
 	results, began := map[string]map[string]int{}, time.Now()
@@ -124,6 +129,9 @@ type savedCopy struct {
 
 func (b *revertBench) check(t *testing.T, c workload.Case) (v caseVerdict) {
 	t.Helper()
+	if len(c.Later) > 0 {
+		return b.checkLater(t, c)
+	}
 	b.old.setUp(t, c)
 	earlier, base := b.old.dump(t), look(t, b.old.Server).Executed
 	b.old.work(t, c)

@@ -3,7 +3,7 @@
 // and proves the result of a revert from the events that it has logged.
 //
 // Only what is on a list can be reverted: the events in transaction.go, the statements in
-// statement.go, and the tables and columns in obstacle.go.
+// statement.go, and the tables and columns in obstacle.go. later.go lists what may follow.
 //
 // go-mysql logs in, reads packets and parses events. It trusts the server: it allocates memory for
 // any size in an event, and panics on malformed ones. So this package checks or decodes the parts

@@ -90,6 +90,9 @@ var stableFunctions = strings.Fields(`
 
 const versioned = "SYSTEM VERSIONED"
 
+// documentID is the column that identifies a row in FULLTEXT indexes.
+const documentID = "FTS_DOC_ID"
+
 // findObstacle returns what prevents the revert of any row of a table.
 func (t *table) findObstacle() *Obstacle {
 	switch {
@@ -109,6 +112,8 @@ func (t *table) findObstacle() *Obstacle {
 		switch isPeriod := c.expression == rowStart || c.expression == rowEnd; {
 		case c.isCompressed:
 			return obstacle(CauseColumnType, "column %s of %s is COMPRESSED", c.name, t.name)
+		case strings.EqualFold(c.name, documentID): // InnoDB accepts no value a second time
+			return obstacle(CauseColumnType, "%s has its own column %s", t.name, documentID)
 		case !isProved:
 			return obstacle(CauseColumnType, "column %s of %s has the type %s", c.name, t.name, c.kind)
 		case isPeriod && c.kind != "timestamp":
@@ -126,12 +131,11 @@ func (t *table) findObstacle() *Obstacle {
 func (t *table) isStable(expression string, depth int) bool {
 	list := wordsOf(strings.ReplaceAll(expression, `\'`, `'`)) // MySQL shows its quotes with backslashes
 	for n, word := range list {
-		name := strings.Trim(word, "`")
-		isCall := n+1 < len(list) && list[n+1] == "(" && qualifiedName.MatchString(word)
-		if word == unread || (isCall && !list[n:n+1].has(stableFunctions...)) {
+		c, isQuoted := t.column(unquoted(word)), unquoted(word) != word
+		switch isCall := list[n+1:].beginsWith("(") && qualifiedName.MatchString(word); {
+		case isCall && !list[n:n+1].has(stableFunctions...), word == unread:
 			return false
-		}
-		if c := t.column(name); c != nil && !isCall && !t.isStableColumn(c, depth+1) {
+		case !isCall && c != nil && !t.isStableColumn(c, depth+1), isQuoted && c == nil:
 			return false
 		}
 	}
@@ -171,12 +175,12 @@ func (r *rows) findObstacle() *Obstacle {
 		return r.mismatch
 	case !r.isComplete():
 		return obstacle(CauseRowImage, "the binary log has only partial rows of %s, because binlog_row_image was not FULL", t.name)
-	case r.kind == deletes && t.cascadesDelete && r.checksForeignKeys():
+	case r.kind == deletes && t.cascadesDelete:
 		return r.cascade("deletes a row")
 	}
 	var found *Obstacle
 	err := r.each(func(before, after *rawImage) error {
-		if r.kind == updates && r.checksForeignKeys() && r.changesReferencedValue(before, after) {
+		if r.kind == updates && r.changesReferencedValue(before, after) {
 			found = r.cascade("changes or deletes a key")
 		}
 		return nil
@@ -187,9 +191,8 @@ func (r *rows) findObstacle() *Obstacle {
 	return found
 }
 
-// checksForeignKeys is false if the session had turned the checks off, so that nothing has cascaded.
-func (r *rows) checksForeignKeys() bool { return r.event.Flags&skipsForeignKeys == 0 }
-
+// cascade does not ask whether foreign_key_checks was off. An event has one flag for all of its
+// rows, and a routine can change the variable between them.
 func (r *rows) cascade(what string) *Obstacle {
 	return obstacle(CauseCascade, "it %s of %s, and the binary log lacks what a cascading foreign key has changed because "+
 		"of that", what, r.table.name)
@@ -197,7 +200,8 @@ func (r *rows) cascade(what string) *Obstacle {
 
 func (r *rows) changesReferencedValue(before, after *rawImage) bool {
 	for n := range r.table.columns {
-		if r.table.columns[n].cascades && !bytes.Equal(before.values[n], after.values[n]) {
+		isUnchanged := bitOf(r.event.ColumnBitmap2, n) == 1 && bytes.Equal(before.values[n], after.values[n])
+		if r.table.columns[n].cascades && !isUnchanged {
 			return true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/mysql/login"
@@ -17,6 +18,8 @@ type Logs struct {
 	Flavor gtid.Flavor
 	Server querier
 }
+
+func (l *Logs) definitions() definitions { return definitions{server: l.Server, flavor: l.Flavor} }
 
 // querier sends one or more statements to the server and returns their results.
 type querier interface {
@@ -55,26 +58,37 @@ func (e *Error) Unwrap() error { return e.Err }
 var (
 	// ErrTooLarge is returned if an event, a transaction or the output exceeds its size limit.
 	ErrTooLarge = errors.New("the size limit was exceeded")
+	// errTornEnd is returned if a file ends within an event that was never committed.
+	errTornEnd = errors.New("a crash has interrupted the last write to the file")
 	// errNoBinlogs is returned for a server without binary logs.
 	errNoBinlogs = errors.New("the server has no binary logs")
 )
 
 // read passes all transactions to a reader, from the binary log with the first wanted one on.
 func (l *Logs) read(ctx context.Context, r *transactionReader, start func(before gtid.Set)) (Search, error) {
-	file, before, err := l.firstFileWith(ctx, r.want)
+	files, err := l.filesWith(ctx, r.want)
 	if err != nil {
 		return Search{}, err
 	}
+	before := files[0].before
 	start(before)
-	s, err := l.open(ctx, file)
-	if err != nil {
-		return Search{}, failedFrom(ctx, file, err)
-	}
-	defer s.close()
-	if err = r.readAll(ctx, s); err != nil {
-		err = failedFrom(ctx, file, err)
+	r.coming, r.seen = files, before
+	for err = errTornEnd; errors.Is(err, errTornEnd); {
+		err = l.readFrom(ctx, r.coming[0].name, r)
 	}
 	return Search{Purged: r.want.Intersect(before), Found: r.found, BeforeCrash: r.last.found}, err
+}
+
+func (l *Logs) readFrom(ctx context.Context, file string, r *transactionReader) error {
+	s, err := l.open(ctx, file)
+	if err == nil {
+		defer s.close()
+		err = r.readAll(ctx, s)
+	}
+	if err != nil {
+		return failedFrom(ctx, file, err)
+	}
+	return nil
 }
 
 // failedFrom adds the first file to an error that does not say what was read.
@@ -90,30 +104,38 @@ func failedFrom(ctx context.Context, file string, err error) error {
 	return &Error{"binary logs from " + file + " on", err}
 }
 
-// firstFileWith finds the newest binary log that begins before all wanted transactions, or the
-// oldest one. It also returns the set of transactions before that file.
-func (l *Logs) firstFileWith(ctx context.Context, want gtid.Set) (file string, before gtid.Set, err error) {
+// logFile is a binary log, with the transactions before it.
+type logFile struct {
+	name   string
+	before gtid.Set
+}
+
+// filesWith returns the binary logs from the newest one that begins before all wanted transactions,
+// or from the oldest one.
+func (l *Logs) filesWith(ctx context.Context, want gtid.Set) (files []logFile, err error) {
 	const list = "SHOW BINARY LOGS"
 	results, err := l.Server.Query(ctx, list)
 	if err == nil && len(results) != 1 {
 		err = fmt.Errorf("%w: expected 1 result set but received %d", sqltext.ErrMalformed, len(results))
 	}
 	if err != nil {
-		return "", before, &Error{list, err}
+		return nil, &Error{list, err}
 	}
 	if len(results[0]) == 0 {
-		return "", before, errNoBinlogs
+		return nil, errNoBinlogs
 	}
-	for n := len(results[0]) - 1; n >= 0; n-- {
-		file = results[0][n]["Log_name"]
-		if before, err = l.startOf(ctx, file); err != nil {
-			return "", before, failedFrom(ctx, file, err)
+	for _, line := range slices.Backward(results[0]) {
+		file := logFile{name: line["Log_name"]}
+		if file.before, err = l.startOf(ctx, file.name); err != nil {
+			return nil, failedFrom(ctx, file.name, err)
 		}
-		if want.Intersect(before).Empty() {
+		files = append(files, file)
+		if want.Intersect(file.before).Empty() {
 			break
 		}
 	}
-	return file, before, nil
+	slices.Reverse(files)
+	return files, nil
 }
 
 func (l *Logs) startOf(ctx context.Context, file string) (gtid.Set, error) {

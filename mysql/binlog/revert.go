@@ -10,6 +10,8 @@ import (
 type RevertOptions struct {
 	// Set is what must be reverted. Own contains the GTID of the revert itself.
 	Set, Own gtid.Set
+	// IsLocal reports whether the server itself has given out a GTID.
+	IsLocal func(id gtid.Set) bool
 	// TempDir gets a file with the inverted events. If it is empty, the plan has no statements.
 	TempDir string
 	// MaxPacket is the max_allowed_packet of the server.
@@ -45,6 +47,11 @@ type Revert struct {
 	start       savepoint // of the current transaction
 	savepoints  map[string]savepoint
 	later       laterChanges
+	// earlier are the kept transactions before the first reverted row. The server has written the
+	// later ones itself (local), or has replicated them.
+	earlier, local, replicated gtid.Set
+	scans                      map[string]*scans // by table
+	searches                   int               // in all of them
 }
 
 // savepoint is the state of a plan at a SAVEPOINT.
@@ -57,7 +64,8 @@ type savepoint struct {
 // PlanRevert reads transactions, and inverts their row events. It returns an [*Obstacle] unless all
 // of them are known to be reversible.
 func (l *Logs) PlanRevert(ctx context.Context, o RevertOptions) (*Revert, error) {
-	r := &Revert{options: o, packets: packets(l.Flavor), definitions: definitions{server: l.Server}}
+	r := &Revert{options: o, packets: packets(l.Flavor), definitions: l.definitions(), scans: map[string]*scans{}}
+	r.later = laterChanges{definitions: &r.definitions, firesTriggers: o.FiresTriggers}
 	if o.TempDir != "" {
 		s, err := newSpool(o.TempDir)
 		if err != nil {
@@ -68,7 +76,10 @@ func (l *Logs) PlanRevert(ctx context.Context, o RevertOptions) (*Revert, error)
 			r.inverter.rowsFlags |= skipsChecksMariaDB
 		}
 	}
-	found, err := l.read(ctx, &transactionReader{consumer: r, want: o.Set}, o.History.Before)
+	found, err := l.read(ctx, &transactionReader{consumer: r, want: o.Set}, func(before gtid.Set) {
+		r.earlier = before
+		o.History.Before(before)
+	})
 	if err != nil {
 		r.Close()
 		return nil, err
@@ -96,7 +107,7 @@ func (r *Revert) begin(t *transaction, from *stream) (reads bool, err error) {
 		r.HasRun = true
 		return true, nil
 	case !t.isWanted:
-		r.options.History.Kept(t.id)
+		r.noteKept(t)
 		return r.Rows > 0 && !r.HasRun, nil
 	}
 	r.Transactions++
@@ -110,9 +121,21 @@ func (r *Revert) begin(t *transaction, from *stream) (reads bool, err error) {
 	return true, nil
 }
 
+func (r *Revert) noteKept(t *transaction) {
+	r.options.History.Kept(t.id)
+	switch {
+	case r.Rows == 0:
+		r.earlier = r.earlier.Union(t.id)
+	case r.options.IsLocal(t.id):
+		r.local = r.local.Union(t.id)
+	default:
+		r.replicated = r.replicated.Union(t.id)
+	}
+}
+
 func (r *Revert) add(ctx context.Context, t *transaction, c *change) error {
 	if !t.isWanted && !r.isOwn(t) {
-		return r.later.check(ctx, &r.definitions, c)
+		return r.later.add(ctx, t, c)
 	}
 	no, err := r.definitions.examine(ctx, c)
 	switch {
@@ -147,6 +170,7 @@ func (r *Revert) addRows(t *transaction, changed *rows) (*Obstacle, error) {
 		if t.isWanted {
 			r.Rows++
 			r.later.note(t, changed, removed, written)
+			r.countScan(t, changed)
 			largest = max(largest, sizeOf(before)+sizeOf(after))
 		}
 		return nil

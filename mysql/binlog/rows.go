@@ -59,6 +59,10 @@ func newRows(event *replication.BinlogEvent, e *replication.RowsEvent, maps []*r
 	return nil
 }
 
+func (r *rows) tableName() tableName {
+	return tableName{string(r.event.Table.Schema), string(r.event.Table.Table)}
+}
+
 func (d *definitions) tableOf(ctx context.Context, m *replication.BinlogEvent) (*table, error) {
 	logged, _ := m.Event.(*replication.TableMapEvent)
 	return d.table(ctx, string(logged.Schema), string(logged.Table))

@@ -36,7 +36,7 @@ func (s *script) addRows(ctx context.Context, d *definitions, c *change) error {
 		return err
 	}
 	s.noteTable(r)
-	s.tables[r.table.name] = strings.ToLower(string(r.event.Table.Table))
+	s.tables[r.table.name] = r.tableName().name
 	s.setChecks(r, 0)
 	var flushErr error
 	err = r.each(func(before, after *rawImage) error {
@@ -84,7 +84,7 @@ func (s *script) noteTable(r *rows) {
 // run again if the log has its rows.
 func (s *script) setChecks(r *rows, value int) {
 	hasCascade := s.now.flavor == gtid.MySQL && r.event.Flags&logsCascades != 0 && r.kind != inserts && r.table.cascades()
-	if !r.checksForeignKeys() || hasCascade {
+	if r.event.Flags&skipsForeignKeys != 0 || hasCascade {
 		fmt.Fprintf(&s.text, "SET foreign_key_checks=%d;\n", value)
 	}
 	if r.event.Flags&skipsChecksMariaDB != 0 && s.now.flavor == gtid.MariaDB {

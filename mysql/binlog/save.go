@@ -62,7 +62,7 @@ type savedTransaction struct {
 
 // Save copies transactions. heartbeats is the quoted name of Remora's own table.
 func (l *Logs) Save(ctx context.Context, want gtid.Set, to Files, heartbeats string) (Saved, error) {
-	s := &saver{events: limitedWriter{to: to.Events, left: to.EventsLimit}, definitions: definitions{server: l.Server},
+	s := &saver{events: limitedWriter{to: to.Events, left: to.EventsLimit}, definitions: l.definitions(),
 		heartbeats: heartbeats}
 	sql, err := newScript(to, &s.Saved)
 	if err != nil {

@@ -32,7 +32,7 @@ type script struct {
 	spool *spool
 	text  bytes.Buffer
 	now   scriptTransaction
-	// tables have had rows so far. The keys are quoted, the values are as in [changedTable].
+	// tables have had rows so far. The keys are quoted, the values are names without a schema.
 	tables map[string]string
 	// incomplete are the tables with a change that the SQL lacks. Their later statements could fail.
 	incomplete map[string]bool
@@ -127,11 +127,11 @@ func (s *script) addStatement(st *statement) {
 		return
 	case st.kind == setsSavepoint, st.kind == rollsBackToSavepoint, st.kind == rollsBack:
 		s.beginRows()
-	case st.words.beginsWith("ALTER|RENAME|DROP|CREATE"):
-		s.noteDefinition(st)
 	case st.words.beginsWith("INSERT|REPLACE|UPDATE|DELETE|SELECT|DO|WITH"):
 		s.beginRows()
 		s.isInexact(fmt.Sprintf("a change was logged as a statement, at TIMESTAMP=%d, and may now write other values", st.at))
+	case st.kind == 0 && !st.leavesTables():
+		s.noteDefinition(st)
 	}
 	if st.schema != "" && st.schema != s.now.schema && st.kind != setsSavepoint {
 		if why := use(&s.text, st.schema); why != nil {
@@ -156,7 +156,7 @@ func (s *script) addStatement(st *statement) {
 // noteDefinition says that earlier rows may have wrong names: they were read with today's columns.
 func (s *script) noteDefinition(st *statement) {
 	for _, quoted := range slices.Sorted(maps.Keys(s.tables)) {
-		if st.kind == 0 && st.mayName(s.tables[quoted]) {
+		if st.mayName(s.tables[quoted]) {
 			s.isInexact("the next statement may change the columns of " + quoted + ", but its rows above have the later columns")
 			delete(s.tables, quoted)
 		}
@@ -165,7 +165,7 @@ func (s *script) noteDefinition(st *statement) {
 
 // savepointName returns a name that needs no quotes.
 func savepointName(name string) string {
-	if _, plain, ok := splitName(name); ok && plain == name {
+	if _, plain, ok := splitName(name); ok && plain == name && isASCII(name) {
 		return "`" + name + "`"
 	}
 	return fmt.Sprintf("s%.28x", name)

@@ -38,22 +38,20 @@ const (
 func newStatement(e *replication.QueryEvent, at uint32) *statement {
 	s := &statement{text: strings.TrimSpace(string(e.Query)), schema: string(e.Schema), at: at}
 	s.modes, s.collation = statementContext(e.StatusVars)
-	s.words = wordsOf(s.text)
+	if isUTF8(s.text, s.collation) {
+		s.words = wordsOf(s.text)
+	} else { // a character may end with the byte of a quote
+		s.words = append(wordsOf(s.text[:strings.IndexFunc(s.text, isBeyondASCII)]), unread)
+	}
 	s.kind = kindOf(s.words)
 	return s
 }
 
-// serversTemporary is how a server writes the keyword when it drops the tables of a session.
-const serversTemporary = "/*!40005 TEMPORARY */"
-
 // kindOf recognises the statements whose effect does not depend on a table.
 func kindOf(w words) statementKind {
-	if rest, isDrop := w.after("DROP", "TEMPORARY|"+serversTemporary, "TABLE"); isDrop && !rest.mayHideMore() {
-		return isVolatile
-	}
 	definition, isTemporary := w.after("CREATE", "OR|", "REPLACE|", "TEMPORARY", "TABLE")
 	switch {
-	case slices.ContainsFunc(w, isExecutable):
+	case w.has(unread):
 		return 0
 	case w.are("BEGIN"):
 		return begins
@@ -69,17 +67,34 @@ func kindOf(w words) statementKind {
 		return isIdle
 	case w.beginsWith("ANALYZE|OPTIMIZE", "NO_WRITE_TO_BINLOG|LOCAL|", "TABLE|TABLES"): // ANALYZE UPDATE changes rows
 		return isIdle
-	case isTemporary && !definition.mayHideMore():
+	case w.beginsWith("DROP", "TEMPORARY", "TABLE"), isTemporary && !definition.mayHideMore():
 		return isVolatile
 	}
 	return 0
 }
 
 // mayHideMore reports whether the words may contain a query, which can call a function that changes
-// rows. The meaning of a backslash depends on sql_mode.
-func (w words) mayHideMore() bool {
-	return w.has("SELECT", "VALUES", "TABLE") || slices.ContainsFunc(w, func(word string) bool {
-		return isExecutable(word) || strings.Contains(word, `\`)
+// rows.
+func (w words) mayHideMore() bool { return w.has("SELECT", "VALUES", "TABLE", unread) }
+
+// leavesTables reports whether a statement changes no row of an application, and no table that
+// exists.
+func (s *statement) leavesTables() bool {
+	w := s.words
+	if definition, isNew := w.after("CREATE", "TABLE"); isNew {
+		return !definition.mayHideMore()
+	}
+	return w.beginsWith("GRANT|REVOKE") ||
+		w.beginsWith("SET", "PASSWORD") ||
+		w.beginsWith("CREATE|ALTER|DROP|RENAME", "USER|ROLE|VIEW|PROCEDURE|FUNCTION|EVENT") ||
+		w.beginsWith("CREATE", "DATABASE|SCHEMA|DEFINER|ALGORITHM") // the last two begin a view or a stored program
+}
+
+// mayName reports whether a statement may refer to a table.
+func (s *statement) mayName(table string) bool {
+	return slices.ContainsFunc(s.words, func(word string) bool {
+		_, name, _ := splitName(word)
+		return word == unread || strings.EqualFold(cmp.Or(name, unquoted(word)), table)
 	})
 }
 
@@ -92,7 +107,7 @@ func (w words) createsHeartbeats() bool {
 // savepoint returns the name in SAVEPOINT or ROLLBACK TO, in upper case.
 func (s *statement) savepoint() string {
 	name, _ := s.words.after("SAVEPOINT|ROLLBACK", "TO|", "SAVEPOINT|")
-	return strings.ToUpper(strings.Trim(strings.Join(name, ""), "`\""))
+	return strings.ToUpper(unquoted(strings.Join(name, "")))
 }
 
 // kindOfStatement also recognises the statements whose effect depends on the engine of their tables.
@@ -119,7 +134,8 @@ func (d *definitions) kindOfStatement(ctx context.Context, s *statement) (statem
 		if !isName || n%2 == 1 {
 			return 0, nil
 		}
-		if t, err := d.table(ctx, cmp.Or(schema, s.schema), name); err != nil || !strings.EqualFold(t.engine, engine) {
+		t, err := d.table(ctx, cmp.Or(schema, s.schema), name)
+		if err != nil || !strings.EqualFold(t.engine, engine) || (t.hasTriggers && s.words.beginsWith("DELETE")) {
 			return 0, err
 		}
 	}

@@ -73,6 +73,6 @@ func isUTF8(text string, collation int) bool {
 	return (isGeneral || isUnicode) && utf8.ValidString(text)
 }
 
-func isASCII(text string) bool {
-	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
-}
+func isASCII(text string) bool { return !strings.ContainsFunc(text, isBeyondASCII) }
+
+func isBeyondASCII(r rune) bool { return r >= utf8.RuneSelf }

@@ -68,3 +68,26 @@ func TestOnlyTheWordsOfAStatementMatter(t *testing.T) {
 		t.Errorf("the statement of a server has the kind %d", got)
 	}
 }
+
+// In each text, a server may execute a query that a simpler reading takes for a comment or a string.
+func TestNoQueryHidesInATextThatServersSplitDifferently(t *testing.T) {
+	for _, rest := range []string{
+		"(a INT DEFAULT (1--1)) SELECT f()",
+		"(a INT) --\x0b'\nSELECT f() -- '",
+		"(a INT) AUTO_INCREMENT=1e1SELECT f()",
+		"(a INT) AUTO_INCREMENT=1.SELECT f()",
+		`(a INT) COMMENT 'a\' SELECT f() -- '`,
+		"([a'] INT) SELECT f() AS [']",
+		"(a INT) /*M! SELECT f() */",
+		"(a INT) /* SELECT f()",
+	} {
+		if kind := kindOfText(t, "CREATE TEMPORARY TABLE x "+rest); kind != 0 {
+			t.Errorf("%q has the kind %d", rest, kind)
+		}
+	}
+	const sjis = "\x04\x0d\x00\x0d\x00\x0d\x00" // in which \x83` is one character
+	text := "CREATE TEMPORARY TABLE `\x83`` SELECT f() AS `\x83``"
+	if s := newStatement(&replication.QueryEvent{Query: []byte(text), StatusVars: []byte(sjis)}, 0); s.kind != 0 {
+		t.Errorf("%q has the kind %d", text, s.kind)
+	}
+}

@@ -25,11 +25,10 @@ func SurveyQueries(where string) []string {
 	sources := []string{
 		"information_schema.TABLES WHERE TABLE_TYPE <> 'VIEW' AND (ENGINE <> 'InnoDB' OR TABLE_TYPE <> 'BASE TABLE')",
 		"information_schema.COLUMNS WHERE (DATA_TYPE NOT IN (" + proved + ") OR GENERATION_EXPRESSION <> ''" +
-			" OR COLUMN_TYPE LIKE '%COMPRESSED*/')",
+			" OR COLUMN_TYPE LIKE '%COMPRESSED*/' OR COLUMN_NAME='" + documentID + "')",
 		"information_schema.STATISTICS WHERE COLUMN_NAME IS NULL",
 		"(SELECT UNIQUE_CONSTRAINT_SCHEMA AS TABLE_SCHEMA, REFERENCED_TABLE_NAME AS TABLE_NAME" +
-			" FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE DELETE_RULE NOT IN " + harmlessRules +
-			" OR UPDATE_RULE NOT IN " + harmlessRules + ") AS parents WHERE TRUE",
+			" FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE " + cascading + ") AS parents WHERE TRUE",
 	}
 	for n, source := range sources {
 		sources[n] = names + source + " AND " + where + " LIMIT 1000"
@@ -41,14 +40,14 @@ func SurveyQueries(where string) []string {
 // time. The second result reports whether it has checked all tables.
 func (l *Logs) Survey(ctx context.Context, queries []string, until time.Time) ([]TableObstacle, bool, error) {
 	var found []TableObstacle
-	d, seen := definitions{server: l.Server}, map[string]bool{}
+	d, seen := l.definitions(), map[string]bool{}
 	for _, query := range queries {
 		results, err := d.query(ctx, query)
 		if err != nil {
 			return found, false, err
 		}
 		for _, line := range results[0] {
-			name := quoteTable(line["db"], line["name"])
+			name := tableName{line["db"], line["name"]}.String()
 			if seen[name] {
 				continue
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -20,6 +21,8 @@ type table struct {
 	// expressions are those of functional indexes.
 	expressions         []string
 	hasKey, hasTriggers bool
+	// distinct is the number of values in the least selective index. Both numbers are statistics.
+	estimatedRows, distinct int
 	// cascadesDelete is true if a foreign key changes other rows when a row is deleted. The binary log
 	// does not contain these changes.
 	cascadesDelete bool
@@ -67,16 +70,20 @@ func (t *table) rowEnd() int {
 // definitions reads the definition of each table once.
 type definitions struct {
 	server querier
+	flavor gtid.Flavor
 	tables map[string]*table
 }
 
 // keptDefinitions limits the definitions in memory.
 const keptDefinitions = 1000
 
-func quoteTable(db, name string) string { return sqltext.QuoteName(db) + "." + sqltext.QuoteName(name) }
+type tableName struct{ db, name string }
+
+// String returns the quoted name.
+func (n tableName) String() string { return sqltext.QuoteName(n.db) + "." + sqltext.QuoteName(n.name) }
 
 func (d *definitions) table(ctx context.Context, db, name string) (*table, error) {
-	key := quoteTable(db, name)
+	key := tableName{db, name}.String()
 	if t := d.tables[key]; t != nil {
 		return t, nil
 	}
@@ -93,28 +100,27 @@ func (d *definitions) table(ctx context.Context, db, name string) (*table, error
 	return t, nil
 }
 
-// harmlessRules are the rules of a foreign key that change no rows.
-const harmlessRules = "('RESTRICT','NO ACTION')"
-
 // read takes the quoted parts of a name.
 func (d *definitions) read(ctx context.Context, db, name string) (*table, error) {
 	where := " WHERE TABLE_SCHEMA=" + db + " AND TABLE_NAME=" + name
+	rulesQuery, columnsQuery := d.referenceQueries(db, name)
 	results, err := d.query(ctx,
-		"SELECT ENGINE AS engine, TABLE_TYPE AS kind FROM information_schema.TABLES"+where,
+		"SELECT ENGINE AS engine, TABLE_TYPE AS kind, TABLE_ROWS AS n FROM information_schema.TABLES"+where,
 		"SELECT COLUMN_NAME AS name, DATA_TYPE AS kind, COLUMN_TYPE AS full, CHARACTER_SET_NAME AS charset, EXTRA AS extra,"+
 			" COLUMN_KEY AS column_key, CHARACTER_OCTET_LENGTH AS octets, GENERATION_EXPRESSION AS expression"+
 			" FROM information_schema.COLUMNS"+where+" ORDER BY ORDINAL_POSITION",
 		"SELECT INDEX_NAME AS index_name, COLUMN_NAME AS name, INDEX_TYPE='HASH' AND NON_UNIQUE=0 AS is_hash"+
 			" /*!80013 , EXPRESSION AS expression */ FROM information_schema.STATISTICS"+where,
 		"SELECT COUNT(*) AS n FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA="+db+" AND EVENT_OBJECT_TABLE="+name,
-		"SELECT SUM(DELETE_RULE NOT IN "+harmlessRules+") AS deletes, SUM(UPDATE_RULE NOT IN "+harmlessRules+") AS updates"+
-			" FROM information_schema.REFERENTIAL_CONSTRAINTS WHERE UNIQUE_CONSTRAINT_SCHEMA="+db+" AND REFERENCED_TABLE_NAME="+name)
+		rulesQuery,
+		"SELECT MAX(CARDINALITY) AS n FROM information_schema.STATISTICS"+where+" AND INDEX_TYPE='BTREE'"+
+			" /*!80000 AND IS_VISIBLE='YES' */ /*M!100600 AND IGNORED='NO' */ GROUP BY INDEX_NAME ORDER BY n LIMIT 1")
 	if err != nil {
 		return nil, err
 	}
 	about, rules := results[0].First(), results[4].First()
 	t := &table{engine: about["engine"], kind: about["kind"], hasTriggers: results[3].First()["n"] != "0",
-		cascadesDelete: rules.Integer("deletes") > 0}
+		cascadesDelete: rules.Integer("deletes") > 0, estimatedRows: about.Integer("n"), distinct: results[5].First().Integer("n")}
 	t.addColumns(results[1])
 	t.addIndexes(results[2])
 	if end := t.rowEnd(); end >= 0 { // a DELETE changes this column
@@ -123,8 +129,7 @@ func (d *definitions) read(ctx context.Context, db, name string) (*table, error)
 	if rules.Integer("updates") == 0 {
 		return t, nil
 	}
-	results, err = d.query(ctx, "SELECT DISTINCT REFERENCED_COLUMN_NAME AS name FROM information_schema.KEY_COLUMN_USAGE"+
-		" WHERE REFERENCED_TABLE_SCHEMA="+db+" AND REFERENCED_TABLE_NAME="+name)
+	results, err = d.query(ctx, columnsQuery)
 	if err == nil {
 		t.addReferenced(results[0])
 	}

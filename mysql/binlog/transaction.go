@@ -1,11 +1,13 @@
 package binlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -39,6 +41,15 @@ type transactionReader struct {
 	consumer consumer
 	want     gtid.Set
 
+	// coming are the files that have not begun yet, and seen is everything up to the current
+	// transaction.
+	coming []logFile
+	seen   gtid.Set
+	// hasCommitted is true from the commit of a transaction to the next one. isTorn is true if that
+	// was never committed.
+	hasCommitted, isTorn bool
+	hasFormat            bool // the current stream has begun a file
+
 	found  gtid.Set
 	last   lastCommits
 	now    *transaction // whose events are read; nil while a transaction is skipped
@@ -48,12 +59,14 @@ type transactionReader struct {
 }
 
 func (r *transactionReader) readAll(ctx context.Context, s *stream) error {
-	for {
+	for r.hasFormat = false; ; {
 		event, err := s.next(r.needs)
 		undecoded, isUndecoded := errors.AsType[undecodedError](err)
 		switch {
 		case errors.Is(err, errLogsEnd):
 			return r.end()
+		case r.isTornEnd(err):
+			return cmp.Or(r.end(), errTornEnd)
 		case isUndecoded && r.now != nil:
 			err = r.consumer.add(ctx, r.now, &change{unknown: "an event that Remora cannot decode (" + undecoded.Error() + ")"})
 		case err == nil:
@@ -63,6 +76,16 @@ func (r *transactionReader) readAll(ctx context.Context, s *stream) error {
 			return err
 		}
 	}
+}
+
+// isTornEnd reports whether an error is at the end of a file, after all that the server has
+// recovered from it. MariaDB leaves the last write before a crash as it is.
+func (r *transactionReader) isTornEnd(err error) bool {
+	refused, isAnswer := errors.AsType[*gomysql.MyError](err)
+	if !isAnswer || refused.Code != gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG || len(r.coming) == 0 {
+		return false
+	}
+	return r.hasFormat && (r.now == nil || r.hasCommitted) && r.seen.Contains(r.coming[0].before.Ends())
 }
 
 // isBetweenTransactions reports whether a kind of event only describes the binary log itself.
@@ -91,6 +114,9 @@ func (r *transactionReader) add(ctx context.Context, event *replication.BinlogEv
 	if begins {
 		return r.begin(event, id, s)
 	}
+	if event.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
+		r.coming, r.hasFormat, r.isTorn = r.coming[min(1, len(r.coming)):], true, false
+	}
 	if r.now == nil || !r.now.isWanted {
 		r.last.add(event, nil)
 	} else {
@@ -109,6 +135,15 @@ func (r *transactionReader) begin(event *replication.BinlogEvent, id gtid.Set, s
 	if err := r.end(); err != nil {
 		return err
 	}
+	if r.isTorn {
+		return fmt.Errorf("%w: %s follows a transaction that the next binary log does not list", sqltext.ErrMalformed, id)
+	}
+	r.isTorn, r.hasCommitted = len(r.coming) > 0 && !r.coming[0].before.Contains(id), false
+	if r.isTorn {
+		s.copies = nil
+		return nil
+	}
+	r.seen = r.seen.Union(id)
 	t := &transaction{id: id, at: time.Unix(int64(event.Header.Timestamp), 0).UTC(), server: event.Header.ServerID,
 		isWanted: !id.Empty() && r.want.Contains(id)}
 	r.last.begin(event, id, t.isWanted)
@@ -135,7 +170,7 @@ func (r *transactionReader) end() error {
 func (r *transactionReader) changeOf(event *replication.BinlogEvent) *change {
 	switch e := event.Event.(type) {
 	case *replication.XIDEvent:
-		r.now.isOpen = false
+		r.now.isOpen, r.hasCommitted = false, true
 	case *replication.RowsQueryEvent:
 		r.origin = string(e.Query)
 	case *replication.MariadbAnnotateRowsEvent:
@@ -161,7 +196,7 @@ func (r *transactionReader) statementChange(s *statement) *change {
 	case begins:
 		return nil
 	case commits:
-		r.now.isOpen = false
+		r.now.isOpen, r.hasCommitted = false, true
 		return nil
 	case rollsBack:
 		r.now.isOpen = false

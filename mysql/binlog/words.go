@@ -4,48 +4,56 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/DataDog/go-sqllexer"
 )
 
-// words are the tokens of SQL without spaces and comments. An executable comment is one word.
+// words are the tokens of SQL without spaces and comments. They end with [unread] at the first
+// text that a server might split in another way.
 type words []string
 
 // mostWords limits the words that are read of a text.
 const mostWords = 10_000
 
-// unread stands for the rest of a text that has more words, or an error.
+// unread stands for the rest of a text, which may contain anything.
 const unread = "/*!*/"
 
-// separateComments is needed because the lexer takes / and # for parts of a name.
-var separateComments = strings.NewReplacer("/*", " /*", "#", " #")
+// The parts of SQL that have the same end on each server and in each sql_mode. That is not true of
+// executable comments, of backslashes in quotes, of square brackets, or of 1e1 before a letter.
+const (
+	identifier = "(?:`(?:[^`\\x00]|``)+`|[A-Za-z_$\\x{80}-\\x{ffff}]" + namePart + ")"
+	namePart   = `[\w$\x{80}-\x{ffff}]*`
+	quoted     = `'(?:[^'\\\x00]|'')*'|"(?:[^"\\\x00]|"")*"`
+	gap        = `[ \t\r\n]+|(?:#|--[ \t])[^\n\x00]*|--\r?\n|/\*[^\x00]*?\*/`
+)
 
+var (
+	qualifiedName = regexp.MustCompile(`^(?:(` + identifier + `)\.)?(` + identifier + `)$`)
+	nextWord      = regexp.MustCompile(`^(?:(` + gap + `)|` + identifier + `(?:\.` + identifier + `)?|` + quoted +
+		`|(\d` + namePart + `)|[-+*/%=<>!&|^~(),.:@])`)
+	executable = regexp.MustCompile(`^/\*[Mm]?!`)
+)
+
+// serversTemporary is how a server writes the keyword when it drops the tables of a session.
+const serversTemporary = "/*!40005 TEMPORARY */"
+
+// wordsOf splits a text in UTF-8.
 func wordsOf(text string) (list words) {
-	lexer := sqllexer.New(separateComments.Replace(text), sqllexer.WithDBMS(sqllexer.DBMSMySQL))
-	for len(list) < mostWords {
-		token := lexer.Scan()
-		switch token.Type {
-		case sqllexer.EOF:
-			if strings.Contains(text, "\x00") { // the lexer stops there
-				return append(list, unread)
-			}
-			return list
-		case sqllexer.ERROR, sqllexer.INCOMPLETE_STRING:
+	for text != "" {
+		found := nextWord.FindStringSubmatch(text)
+		switch {
+		case found == nil, len(list) == mostWords, strings.Trim(found[2], "0123456789") != "":
 			return append(list, unread)
-		case sqllexer.SPACE, sqllexer.COMMENT:
-		case sqllexer.MULTILINE_COMMENT:
-			if isExecutable(token.Value) {
-				list = append(list, token.Value)
-			}
-		default:
-			list = append(list, token.Value)
+		case found[0] == serversTemporary:
+			list = append(list, "TEMPORARY")
+		case executable.MatchString(text), found[0] == "/" && strings.HasPrefix(text, "/*"):
+			return append(list, unread)
+		case found[0] == "-" && strings.HasPrefix(text, "--"): // a comment before a control character
+			return append(list, unread)
+		case found[1] == "":
+			list = append(list, found[0])
 		}
+		text = text[len(found[0]):]
 	}
-	return append(list, unread)
-}
-
-func isExecutable(word string) bool {
-	return strings.HasPrefix(word, "/*!") || strings.HasPrefix(word, "/*M!")
+	return list
 }
 
 // after returns the words after the given ones, in any case. Each of those can list alternatives
@@ -80,16 +88,19 @@ func (w words) has(keywords ...string) bool {
 	})
 }
 
-// identifier matches a name with or without backticks. A name that needs more is not recognized.
-const identifier = "(?:`([^`]+)`|([\\w$]+))"
-
-var qualifiedName = regexp.MustCompile(`^(?:` + identifier + `\.)?` + identifier + `$`)
-
 // splitName reads a word such as a.`b`. schema is empty if the word has only one name.
 func splitName(word string) (schema, name string, ok bool) {
 	parts := qualifiedName.FindStringSubmatch(word)
 	if parts == nil {
 		return "", "", false
 	}
-	return parts[1] + parts[2], parts[3] + parts[4], true
+	return unquoted(parts[1]), unquoted(parts[2]), true
+}
+
+// unquoted returns the name in a word. Double quotes enclose a name under ANSI_QUOTES.
+func unquoted(word string) string {
+	if len(word) < 2 || (word[0] != '`' && word[0] != '"') {
+		return word
+	}
+	return strings.ReplaceAll(word[1:len(word)-1], word[:1]+word[:1], word[:1])
 }

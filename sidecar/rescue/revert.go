@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql"
 )
 
 // TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
 func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.Discarded, error) {
 	return s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
-		IsDry: true})
+		Primary: s.primary(), IsDry: true})
 }
 
 // Revert reverts the transactions of a step.
@@ -28,7 +29,7 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	}
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
-	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until,
+	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, Primary: s.primary(),
 		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress})
 	if err != nil {
 		return err
@@ -37,6 +38,8 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
 }
+
+func (s *Steps) primary() topology.Addr { return s.Ledger.State().Clusters[s.Cluster].Route.Writer }
 
 // Running returns the reverts that are running, sorted by server.
 func (s *Steps) Running() (list []model.RunningRevert) {

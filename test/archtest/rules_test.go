@@ -137,7 +137,7 @@ var rules = []rule{
 	{
 		pkg: "mysql/binlog",
 		imports: "failover/model/reason failover/model/gtid mysql/login mysql/sqltext github.com/go-mysql-org/go-mysql " +
-			"internal/dial github.com/klauspost/compress github.com/DataDog/go-sqllexer",
+			"internal/dial github.com/klauspost/compress internal/xslices",
 		tests: "test/fakeserver",
 	},
 	{

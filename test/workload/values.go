@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 var (
@@ -14,6 +15,9 @@ var (
 	texts = []string{`''`, `' '`, `'plain'`, `'PLAIN'`, `'plain  '`, `'O''Neill said "no"'`, `'back\\slash'`, `'žluťoučký 😀 水'`,
 		`'two\nlines;\r\n-- no comment'`, `'/* open'`, `'nul\0byte\Z'`, `'NULL'`, `'100%_?'`, `'a:1:{s:3:"key";b:1;}'`,
 		`'\nDELIMITER //\n'`}
+	// unusualNames are valid for tables and columns. The longest one is cut in InnoDB's list of keys.
+	unusualNames = []string{"a--b", "x``y", "1e1", "select", "a.b", "a/b é", "con", "Mixed Case", "#x", "/*x", "it's", `a"b`,
+		"a@002fb", "100%", "a;b", strings.Repeat("水", 42)}
 	documents = []string{`'{}'`, `'[]'`, `'null'`, `'true'`, `'"text"'`, `'-0.0'`, `'{"b": 1, "a": [1, 2.0, null, {"c": "é😀"}]}'`,
 		`'{"d": 18446744073709551615, "e": -9223372036854775808}'`, `'{"d": 1e308, "e": 0.1}'`, `'{"": "it''s \\" \\\\ \\n"}'`,
 		`'{"theme": "dark", "tags": ["a", "b"], "d": 3}'`, `JSON_OBJECT('d', 19.90)`, `JSON_OBJECT('d', 1.0e0)`}
@@ -33,6 +37,10 @@ func (g *generator) value(name string) string {
 	switch name {
 	case "$key": // the same in one transaction, and different in each other one
 		return strconv.Itoa(1000 + g.keys)
+	case "$A", "$B", "$C", "$D", "$X", "$Y": // a name, the same in the whole case
+		return "`" + unusualNames[g.names[strings.Index("ABCDXY", name[1:])]] + "`"
+	case "$rule":
+		return pick(g, []string{"CASCADE", "SET NULL"})
 	case "$id": // of an initial row
 		return strconv.Itoa(1 + g.IntN(3))
 	case "$n":

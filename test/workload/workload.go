@@ -26,6 +26,8 @@ type Case struct {
 	// Setup creates the tables and their rows in one session, with the same result on each server.
 	Setup        []string
 	Transactions []Transaction
+	// Later is set by [GenerateLater].
+	Later []Transaction
 }
 
 // Transaction is the work of one new session. As in an application, a statement can violate a
@@ -65,7 +67,10 @@ func (c *Case) Refusals() []string {
 // String returns the case as a script.
 func (c *Case) String() string {
 	text := strings.Join(c.Setup, ";\n") + ";\n"
-	for _, t := range c.Transactions {
+	for n, t := range slices.Concat(c.Transactions, c.Later) {
+		if n == len(c.Transactions) {
+			text += "-- later, on the primary\n"
+		}
 		text += "-- new session: " + t.Subject + "\n" + strings.Join(slices.Concat(t.Settings, t.Statements), ";\n") + ";\n"
 	}
 	return text
@@ -76,10 +81,12 @@ type generator struct {
 	*rand.Rand
 	server Server
 	keys   int
+	names  []int // indexes of unusualNames
 }
 
 func newGenerator(seed uint64, server Server) *generator {
-	return &generator{Rand: rand.New(rand.NewPCG(seed, 99)), server: server}
+	return &generator{Rand: rand.New(rand.NewPCG(seed, 99)), server: server,
+		names: rand.New(rand.NewPCG(seed, 7)).Perm(len(unusualNames))}
 }
 
 func pick[T any](g *generator, list []T) T { return list[g.IntN(len(list))] }

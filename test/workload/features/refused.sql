@@ -178,3 +178,24 @@ SAVEPOINT a;
 DELETE FROM in_innodb;
 ROLLBACK TO a;
 COMMIT;
+
+-- subject cascades-with-unusual-names refusal=cascade
+CREATE TABLE $C ($X INT PRIMARY KEY, $Y INT);
+CREATE TABLE $D (id INT PRIMARY KEY, $Y INT, CONSTRAINT odd_cascade FOREIGN KEY ($Y) REFERENCES $C ($X) ON DELETE $rule
+  ON UPDATE $rule);
+INSERT INTO $C VALUES (1, 1), (2, 2), (3, 3), (4, 4);
+INSERT INTO $D VALUES (1, 1), (2, 2), (3, 3);
+CREATE FUNCTION purge_rows(n INT) RETURNS INT DETERMINISTIC BEGIN SET foreign_key_checks=0; DELETE FROM $C WHERE $X = 4; SET
+  foreign_key_checks=1; DELETE FROM $C WHERE $X = n; RETURN n; END;
+-- work
+DELETE FROM $C WHERE $X = $id;
+-- work
+UPDATE $C SET $X = $key WHERE $X = $id;
+-- work
+DO purge_rows($id);
+
+-- subject own-document-ids refusal=document-id
+CREATE TABLE articles (FTS_DOC_ID BIGINT UNSIGNED NOT NULL PRIMARY KEY, body TEXT, FULLTEXT (body));
+INSERT INTO articles VALUES (1, '$word'), (2, '$word'), (3, '$word');
+-- work
+DELETE FROM articles WHERE FTS_DOC_ID = $id;

@@ -359,3 +359,16 @@ INSERT INTO bulk WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n
 UPDATE bulk SET s = CONCAT('$word', LEFT(s, 150));
 -- work
 DELETE FROM bulk WHERE id % 3 + 1 = $id;
+
+-- subject unusual-names
+CREATE TABLE $A ($X INT PRIMARY KEY, $Y INT);
+CREATE TABLE $B ($X INT, $Y INT, CONSTRAINT odd_key FOREIGN KEY ($X) REFERENCES $A ($X));
+INSERT INTO $A VALUES (1, 1), (2, 2), (3, 3);
+INSERT INTO $B VALUES (1, 1), (1, 1), (2, 2);
+-- work
+UPDATE $A SET $Y = $n WHERE $X >= $id;
+-- work
+DELETE FROM $B WHERE $X = $id;
+DELETE FROM $A WHERE $X = 3;
+-- work
+INSERT INTO $B VALUES ($id, $n);
