@@ -138,6 +138,9 @@ func (r *Revert) add(ctx context.Context, t *transaction, c *change) error {
 		return r.later.add(ctx, t, c)
 	}
 	no, err := r.definitions.examine(ctx, c)
+	if no != nil && no.Cause == CauseCascade && !t.isWanted && c.rows.event.Flags&skipsForeignKeys != 0 {
+		no = nil // the revert itself runs no routine, so its flag is true of each row
+	}
 	switch {
 	case err != nil:
 		return err

@@ -16,7 +16,7 @@ var (
 		`'two\nlines;\r\n-- no comment'`, `'/* open'`, `'nul\0byte\Z'`, `'NULL'`, `'100%_?'`, `'a:1:{s:3:"key";b:1;}'`,
 		`'\nDELIMITER //\n'`}
 	// unusualNames are valid for tables and columns. The longest one is cut in InnoDB's list of keys.
-	unusualNames = []string{"a--b", "x``y", "1e1", "select", "a.b", "a/b é", "con", "Mixed Case", "#x", "/*x", "it's", `a"b`,
+	unusualNames = []string{"a--b", "x``y", "1e1", "select", "a.b", "a/b é", "trail$", "Mixed Case", "#x", "/*x", "it's", `a"b`,
 		"a@002fb", "100%", "a;b", strings.Repeat("水", 42)}
 	documents = []string{`'{}'`, `'[]'`, `'null'`, `'true'`, `'"text"'`, `'-0.0'`, `'{"b": 1, "a": [1, 2.0, null, {"c": "é😀"}]}'`,
 		`'{"d": 18446744073709551615, "e": -9223372036854775808}'`, `'{"d": 1e308, "e": 0.1}'`, `'{"": "it''s \\" \\\\ \\n"}'`,
