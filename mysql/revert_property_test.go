@@ -192,8 +192,10 @@ func (b *revertBench) checkCopies(t *testing.T, c workload.Case, saved *savedCop
 		return slices.ContainsFunc(c.Transactions, func(tx workload.Transaction) bool { return tx.Subject == subject })
 	}
 	// The server's own log has the same limits. Each server computes generated columns again, without
-	// the time zone of the session, and has its own transaction IDs.
-	eventsAreExact := !slices.Contains(c.Refusals(), "timezone") && !uses("versions-by-transaction")
+	// the time zone of the session, and has its own transaction IDs. An event has one value of
+	// foreign_key_checks, even if a routine has changed it.
+	eventsAreExact := !slices.Contains(c.Refusals(), "timezone") && !slices.Contains(c.Refusals(), "routine") &&
+		!uses("versions-by-transaction")
 	mayReorder := b.other.Flavor() == lab.MySQL && uses("shifted-nullable-keys")
 	repeatsCascades := !b.server.MariaDB && b.server.Release >= 90600 && slices.Contains(c.Refusals(), "cascade")
 	b.other.setUp(t, c)

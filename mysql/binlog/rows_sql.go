@@ -75,6 +75,9 @@ func (s *script) noteTable(r *rows) {
 	if r.table.rowEnd() >= 0 {
 		s.isInexact("the history of the system-versioned table " + r.table.name + " gets new times")
 	}
+	if r.event.Flags&skipsForeignKeys != 0 && r.kind != inserts && r.table.cascades() {
+		s.isInexact("foreign_key_checks was off for a row of " + r.table.name + ", and may have been on for the next ones")
+	}
 	if no := r.table.obstacle; no != nil && no.Cause == CauseGenerated {
 		s.isInexact(no.Reason)
 	}

@@ -191,7 +191,7 @@ CREATE FUNCTION purge_rows(n INT) RETURNS INT DETERMINISTIC BEGIN SET foreign_ke
 DELETE FROM $C WHERE $X = $id;
 -- work
 UPDATE $C SET $X = $key WHERE $X = $id;
--- work
+-- work refusal=routine
 DO purge_rows($id);
 
 -- subject own-document-ids refusal=document-id
