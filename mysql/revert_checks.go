@@ -29,7 +29,9 @@ func (a *actor) checkRevert(ctx context.Context, st *topology.State, plan *binlo
 	}
 	err := plan.CheckCost(ctx)
 	if err == nil && !later.Empty() {
-		err = a.checkOriginals(ctx, plan, primary, later)
+		if err = a.checkOriginals(ctx, plan, primary, later); err != nil {
+			err = fmt.Errorf("read the later transactions on %s: %w", primary, err)
+		}
 	}
 	if no, ok := errors.AsType[*binlog.Obstacle](err); ok {
 		return a.refuseRevert(st, no)
@@ -40,21 +42,17 @@ func (a *actor) checkRevert(ctx context.Context, st *topology.State, plan *binlo
 	return nil
 }
 
-func (a *actor) checkOriginals(ctx context.Context, plan *binlog.Revert, primary topology.Addr, later gtid.Set) (err error) {
-	logs := &binlog.Logs{User: a.cfg.User, Flavor: later.Flavor()}
-	var s *session.Session
-	if logs.Login, err = a.cfg.LoginOptions(primary); err == nil {
-		s, err = session.Dial(ctx, primary, a.cfg)
-	}
-	if err == nil {
-		defer s.Close()
-		logs.Server = s
-		err = plan.CheckOriginals(ctx, logs, later)
-	}
+func (a *actor) checkOriginals(ctx context.Context, plan *binlog.Revert, primary topology.Addr, later gtid.Set) error {
+	options, err := a.cfg.LoginOptions(primary)
 	if err != nil {
-		return fmt.Errorf("read the later transactions on %s: %w", primary, err)
+		return err
 	}
-	return nil
+	s, err := session.Dial(ctx, primary, a.cfg)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return plan.CheckOriginals(ctx, &binlog.Logs{User: a.cfg.User, Login: options, Flavor: later.Flavor(), Server: s}, later)
 }
 
 // isLocalTo returns [binlog.RevertOptions.IsLocal] for a server.

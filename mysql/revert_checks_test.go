@@ -167,8 +167,8 @@ func TestARevertOpensOnlyItsOwnTables(t *testing.T) {
 	}
 }
 
-// The file is cut as by a crash during the write of the second commit: within its last event, before
-// that event, and within its first one.
+// The file is cut as by a crash during the write of the second commit: within its last event,
+// before that event, and within its first one.
 func TestTransactionsBeforeAnInterruptedWriteAreSavedAndReverted(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL removes the rest of such a write")
 	const commitSize = 31

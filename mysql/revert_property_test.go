@@ -30,7 +30,8 @@ const (
 
 // TestRevertProperties checks generated cases. A revert gives the earlier tables, or is refused and
 // changes nothing. Both saved copies give the later tables on another server. Each third case is on
-// a replica whose primary continues. REMORA_SEED is the first seed, and REMORA_N the number of seeds.
+// a replica whose primary continues. REMORA_SEED is the first seed, and REMORA_N the number of
+// seeds.
 func TestRevertProperties(t *testing.T) {
 	count := 8
 	if n := os.Getenv("REMORA_N"); n != "" {

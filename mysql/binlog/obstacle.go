@@ -146,8 +146,8 @@ func (t *table) isStableColumn(c *column, depth int) bool {
 	return c.kind != "timestamp" && depth <= len(t.columns) && t.isStable(c.expression, depth)
 }
 
-// examine completes a change with the definitions of its tables. It returns what prevents its revert;
-// nil if all of it is known to be reversible.
+// examine completes a change with the definitions of its tables. It returns what prevents its
+// revert; nil if all of it is known to be reversible.
 func (d *definitions) examine(ctx context.Context, c *change) (_ *Obstacle, err error) {
 	switch s := c.statement; {
 	case c.rows != nil:

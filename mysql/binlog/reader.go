@@ -126,7 +126,8 @@ func (l *Logs) filesWith(ctx context.Context, want gtid.Set) (files []logFile, e
 	}
 	for _, line := range slices.Backward(results[0]) {
 		file := logFile{name: line["Log_name"]}
-		if file.before, err = l.startOf(ctx, file.name); err != nil {
+		file.before, err = l.startOf(ctx, file.name)
+		if err != nil {
 			return nil, failedFrom(ctx, file.name, err)
 		}
 		files = append(files, file)

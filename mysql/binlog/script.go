@@ -130,7 +130,7 @@ func (s *script) addStatement(st *statement) {
 	case st.words.beginsWith("INSERT|REPLACE|UPDATE|DELETE|SELECT|DO|WITH"):
 		s.beginRows()
 		s.isInexact(fmt.Sprintf("a change was logged as a statement, at TIMESTAMP=%d, and may now write other values", st.at))
-	case st.kind == 0 && !st.leavesTables():
+	case st.kind == 0 && !st.leavesTables() && !st.words.beginsWith("CREATE", "TABLE"):
 		s.noteDefinition(st)
 	}
 	if st.schema != "" && st.schema != s.now.schema && st.kind != setsSavepoint {

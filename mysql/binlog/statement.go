@@ -110,9 +110,9 @@ func (s *statement) savepoint() string {
 	return strings.ToUpper(unquoted(strings.Join(name, "")))
 }
 
-// kindOfStatement also recognises the statements whose effect depends on the engine of their tables.
-// REPAIR TABLE can delete damaged rows, but not in InnoDB. A server logs that a MEMORY table is
-// empty when it first uses it after a start.
+// kindOfStatement also recognises the statements whose effect depends on the engine of their
+// tables. REPAIR TABLE can delete damaged rows, but not in InnoDB. A server logs that a MEMORY
+// table is empty when it first uses it after a start.
 func (d *definitions) kindOfStatement(ctx context.Context, s *statement) (statementKind, error) {
 	kind, engine := isIdle, "InnoDB"
 	names, isKnown := s.words.after("REPAIR", "NO_WRITE_TO_BINLOG|LOCAL|", "TABLE|TABLES")

@@ -69,7 +69,8 @@ func TestOnlyTheWordsOfAStatementMatter(t *testing.T) {
 	}
 }
 
-// In each text, a server may execute a query that a simpler reading takes for a comment or a string.
+// In each text, a server may execute a query that a simpler reading takes for a comment or a
+// string.
 func TestNoQueryHidesInATextThatServersSplitDifferently(t *testing.T) {
 	for _, rest := range []string{
 		"(a INT DEFAULT (1--1)) SELECT f()",

@@ -14,8 +14,9 @@ var harmlessStatements = []string{
 	"ANALYZE TABLE signals",
 }
 
-// GenerateLater returns a case whose Transactions are errant ones of a replica, and whose Later ones
-// follow on the primary. These can fail with any error, because they can follow a change of a table.
+// GenerateLater returns a case whose Transactions are errant ones of a replica, and whose Later
+// ones follow on the primary. These can fail with any error, because they can follow a change of a
+// table.
 func GenerateLater(seed uint64, server Server) Case {
 	g := newGenerator(seed, server)
 	c := Case{Seed: seed, Style: Later, Setup: slices.Clone(setupSettings)}
