@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
 // The flags of a rows event.
@@ -86,7 +89,11 @@ func (d *definitions) define(ctx context.Context, r *rows) (err error) {
 		return nil
 	}
 	for n, c := range t.columns {
-		if kind, isProved := provedTypes[c.kind]; isProved && kind != logged[n] {
+		kind, isProved := provedTypes[c.kind]
+		if kind == gomysql.MYSQL_TYPE_VECTOR && d.flavor == gtid.MariaDB {
+			kind = gomysql.MYSQL_TYPE_VARCHAR
+		}
+		if isProved && kind != logged[n] {
 			r.mismatch = obstacle(CauseColumnType, "the binary log has the type %d for the column %s of %s, which is %s now",
 				logged[n], c.name, t.name, c.kind)
 		}
