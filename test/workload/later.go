@@ -2,9 +2,13 @@ package workload
 
 import "slices"
 
-// Later is the style of [GenerateLater] in which the primary works on the same tables as the
-// replica. In Elsewhere it works on others, so that the revert must succeed.
-const Later, Elsewhere = "later", "later-elsewhere"
+// The styles of [GenerateLater].
+const (
+	// Later lets the primary work on the same tables as the replica.
+	Later = "later"
+	// Elsewhere lets it work on other tables, so that the revert must succeed.
+	Elsewhere = "later-elsewhere"
+)
 
 // harmlessStatements change no table that exists.
 var harmlessStatements = []string{
