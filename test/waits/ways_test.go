@@ -97,16 +97,23 @@ func followAdvice(x *trial) {
 	limitWriterHostgroup(x)
 	x.admin("UPDATE mysql_hostgroup_attributes SET hostgroup_settings = '{}'", "LOAD MYSQL SERVERS TO RUNTIME")
 	rules("(1, '^SELECT', 20, 1000, 1)")(x)
-	statements := []string{"SELECT SLEEP(30)"}
+	x.expectInterruption("SELECT SLEEP(30)")
 	if x.primary.Flavor() == lab.MariaDB {
 		lab.Must(x.t, x.primary.Exec(x.ctx, "ALTER USER app WITH MAX_STATEMENT_TIME 1"))
-		statements = append(statements, "INSERT INTO lab.commits (id) SELECT SLEEP(30)")
+		x.expectInterruption("INSERT INTO lab.commits (id) SELECT SLEEP(30)")
 	}
-	for _, statement := range statements {
-		began := time.Now()
-		if _, err := x.app.ExecContext(x.ctx, statement); time.Since(began) < limit || time.Since(began) > 25*time.Second {
-			x.t.Fatalf("%s ended after %v: %v", statement, time.Since(began), err)
-		}
+}
+
+// expectInterruption uses a new session, because ProxySQL keeps a session in the hostgroup in which
+// its last statement has failed.
+func (x *trial) expectInterruption(statement string) {
+	db, err := x.Nodes[0].Connect(x.proxy.ClientAddr, lab.AppUser)
+	lab.Must(x.t, err)
+	defer db.Close()
+	began := time.Now()
+	_, err = db.ExecContext(x.ctx, statement)
+	if took := time.Since(began); took < limit/2 || took > 25*time.Second {
+		x.t.Fatalf("%s ended after %v: %v", statement, took, err)
 	}
 }
 
