@@ -35,13 +35,13 @@ func (c *Cluster) ExposureOf(to *Server) Exposure {
 		from = c.Intent.From
 	}
 	e := Exposure{Guarantee: c.Guarantee(to), Doubts: c.doubtsAboutRows(to.Addr, from)}
-	for _, r := range c.OpenRisks() {
+	for _, r := range c.openRisks() {
 		row := ConditionOf(r.Condition)
-		isInvolved := row.harm == doubtsAll || r.Server == to.Addr || r.Server == from
+		isInvolved := row.harm == doubtsAll || r.Node != "" || r.Server == to.Addr || r.Server == from
 		switch {
-		case r.Condition == condition.Doubted, row.endsGuaranteeOf(from, r): // already said
+		case r.Condition == condition.Doubted, row.endsGuaranteeOf(from, r) && !e.Guarantee.Holds: // already said
 		case row.harm != harmless && isInvolved:
-			e.Doubts = append(e.Doubts, describeRisk(r))
+			e.Doubts = append(e.Doubts, DescribeRisk(r))
 		default:
 			e.Others = append(e.Others, r)
 		}
@@ -61,9 +61,9 @@ func (c *Cluster) doubtsAboutRows(to, from topology.Addr) (list []string) {
 	return list
 }
 
-// OpenRisks returns one risk for each condition and place that the policy does not accept. During a
+// openRisks returns one risk for each condition and place that the policy does not accept. During a
 // recovery, it includes those of its start, because the evidence is gone with the old primary.
-func (c *Cluster) OpenRisks() []model.Risk {
+func (c *Cluster) openRisks() []model.Risk {
 	risks := c.Risks()
 	if in := c.Intent; in != nil {
 		risks = append(risks, xslices.Filter(in.Risks, func(r model.Risk) bool {
@@ -73,12 +73,25 @@ func (c *Cluster) OpenRisks() []model.Risk {
 	return firstOfEachPlace(risks)
 }
 
+// RisksToRecord returns the open risks, and the first accepted one by which a failover can lose
+// rows.
+func (c *Cluster) RisksToRecord() []model.Risk {
+	accepted, found := xslices.Find(c.Risks(), func(r model.Risk) bool {
+		return r.IsAccepted && ConditionOf(r.Condition).harm != harmless
+	})
+	if found {
+		return append(c.openRisks(), accepted)
+	}
+	return c.openRisks()
+}
+
 // endsGuaranteeOf reports whether a risk lets a primary confirm commits that no replica has.
 func (row Condition) endsGuaranteeOf(primary topology.Addr, r model.Risk) bool {
 	return row.harm == endsGuarantee && !r.IsAccepted && (r.Node != "" || r.Server == primary)
 }
 
-func describeRisk(r model.Risk) string {
+// DescribeRisk names the place of a risk, what was found there, and what can happen.
+func DescribeRisk(r model.Risk) string {
 	return fmt.Sprintf("on %s, %s; %s", r.Location(), r.Message, ConditionOf(r.Condition).Danger)
 }
 
@@ -95,7 +108,7 @@ func (c *Cluster) Readiness(to *Server) model.Readiness {
 	case len(e.Doubts) > 0:
 		return model.NewReadiness(model.ReadyWithLoss, e.Doubts[0]+more)
 	case canLose:
-		return model.NewReadiness(model.ReadyWithLoss, describeRisk(loss)+" if that server is promoted"+more)
+		return model.NewReadiness(model.ReadyWithLoss, DescribeRisk(loss)+" if that server is promoted"+more)
 	case len(e.Others) > 0:
 		return model.Readiness{Level: model.ReadyWithLoss, Message: fmt.Sprintf(
 			"ready, but can repeat writes: in the proxy on %s, %s%s", e.Others[0].Node, e.Others[0].Message, more)}
