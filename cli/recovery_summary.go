@@ -17,14 +17,16 @@ type recoverySummary struct {
 	Cause  string              `json:"cause"`
 	Writes *model.Interruption `json:"writes,omitempty"`
 	Lost   string              `json:"lost"`
-	Now    []string            `json:"now,omitempty"`
-	some   bool                // Lost names transactions that are lost, or may be
+	// Published names the transactions that only a reader of the old primary's binary log may have.
+	Published string   `json:"published,omitempty"`
+	Now       []string `json:"now,omitempty"`
+	some      bool     // Lost names transactions that are lost, or may be
 }
 
 // summarize returns the summary of a recovery. The status of the cluster may be nil.
 func summarize(r *model.Recovery, c *api.ClusterStatus) recoverySummary {
 	return recoverySummary{Cause: phrase.Sentence(r.Intent.Reason), Writes: r.Interruption(), Lost: r.DescribeLoss(),
-		Now: nowWords(r, c), some: r.Loss().HasLoss}
+		Published: r.DescribePublished(), Now: nowWords(r, c), some: r.Loss().HasLoss}
 }
 
 // nowWords describe what remains to be done after the last recovery of a cluster.

@@ -75,6 +75,7 @@ func viewRecovery(p *page, r *model.Recovery, sum recoverySummary, verbose bool)
 		lost = bad
 	}
 	p.label("Lost", lost, sum.Lost)
+	p.label("CDC", plain, sum.Published)
 	p.label("Note", warn, r.DescribeStrangers())
 	for n, line := range sum.Now {
 		p.label(phrase.When(n == 0, "Now"), plain, line)

@@ -1,19 +1,17 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql/binlog"
-	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
@@ -30,6 +28,10 @@ type Revert struct {
 	TempDir string
 	// Progress receives the number of reverted rows, and that of all. It may be nil.
 	Progress func(done, all int)
+	// Announce commits a change to the record of the server, and Earlier is what that record has from
+	// the last call. Both may be nil.
+	Announce func(model.Change) error
+	Earlier  *model.ProvedRevert
 }
 
 // Discarded is the result of Discard.
@@ -51,16 +53,18 @@ const cloneInstead = "clone the server instead"
 //  2. The server applies them in one transaction with a reserved GTID; see [dialect.RevertID].
 //  3. The events that it has logged for that must cancel the original ones, or the error is
 //     [ErrUnproved].
-//  4. It deletes the binary logs, and sets the GTID position without the transactions.
+//  4. It announces the result, deletes the binary logs, sets the GTID position without the
+//     transactions, and announces the end.
 //
 // The reserved GTID is committed with the rows. So each reading shows whether step 2 has happened,
-// and a second Discard continues with step 3.
+// and a second Discard continues with step 3. With the announcement, it continues with step 4.
 //
 // The server must be read-only and have no replicas. Discard stops replication first, and starts it
 // again if it has changed no rows.
 func (s *Servers) Discard(ctx context.Context, request Revert) (Discarded, error) {
 	var done Discarded
-	err := s.as(ctx, "discard", request.Server, func(ctx context.Context, a *actor) (err error) {
+	step := model.Step{Kind: model.Discard, Target: request.Server, Announce: request.Announce}
+	err := s.forStep(ctx, step, func(ctx context.Context, a *actor) (err error) {
 		done, err = a.discard(ctx, request)
 		return err
 	})
@@ -80,12 +84,16 @@ func (a *actor) discard(ctx context.Context, request Revert) (Discarded, error) 
 	if err != nil {
 		return Discarded{}, err
 	}
+	isOpen := request.Earlier.IsOpen()
+	if isOpen && (hasOnlyBeenReset(r, request.Earlier) || hasContinued(r, request.Earlier)) {
+		return Discarded{From: request.Earlier.Position}, a.resumeReset(ctx, r, request)
+	}
 	if request.IsDry {
 		p, err := a.planDiscard(ctx, r, request.Set, "")
 		return p.done, err
 	}
-	stood, err := a.stopReplication(ctx, r)
-	mayHaveChanged := r.State.HasUnprovedRevert
+	stood, err := a.stopForRevert(ctx, r)
+	mayHaveChanged := r.State.HasUnprovedRevert || isOpen
 	if err == nil && !mayHaveChanged {
 		mayHaveChanged, err = a.revertRows(ctx, request)
 	}
@@ -96,6 +104,16 @@ func (a *actor) discard(ctx context.Context, request Revert) (Discarded, error) 
 		return Discarded{}, err
 	}
 	return Discarded{}, a.restartReplication(ctx, stood, err)
+}
+
+// stopForRevert announces the stop, so that a repair starts a replica after an interruption.
+func (a *actor) stopForRevert(ctx context.Context, r *dialect.Reading) ([]dialect.Channel, error) {
+	if c := r.DefaultChannel(); c != nil {
+		if err := a.announceStop(c); err != nil {
+			return nil, err
+		}
+	}
+	return a.stopReplication(ctx, r)
 }
 
 // readForRevert returns a reading of a server that nothing else uses.
@@ -206,50 +224,20 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 		return Discarded{}, a.failed("%w", &model.FinalError{Solution: cloneInstead,
 			Err: fmt.Errorf("%w: the server has not logged the revert", ErrUnproved)})
 	}
-	if err := a.resetBinlogs(ctx, request, r.State.Executed, p.done.From); err != nil {
+	proved := model.ProvedRevert{Set: request.Set, Before: r.State.Executed, Between: r.SlavePos, Position: p.done.From,
+		LogState: strings.Join(p.logState, ",")}
+	if c := r.DefaultChannel(); c != nil && !r.IsMariaDB() {
+		proved.User = c.User
+		if request.Earlier.IsOpen() {
+			proved.User = cmp.Or(c.User, request.Earlier.User)
+		}
+		proved.User = cmp.Or(proved.User, a.cfg.ReplicationUser) // the ledger of an earlier format does not keep it
+	}
+	if err := a.announce(model.Change{Revert: &proved}); err != nil {
 		return Discarded{}, err
 	}
-	if len(p.logState) > 0 {
-		if err := a.do(ctx, dialect.SetBinlogState(strings.Join(p.logState, ","))); err != nil {
-			a.log.Warn("earlier primaries not recorded in the GTID state", "error", err)
-		}
+	if err := a.resetBinlogs(ctx, request, r, proved); err != nil {
+		return Discarded{}, err
 	}
-	return p.done, a.forgetReceived(ctx, r, request.Set)
-}
-
-// resetBinlogs deletes the binary logs if the server has executed only what was proved. MariaDB
-// 12.3 refuses that while they have a reader, which may be ending, or may have connected again.
-func (a *actor) resetBinlogs(ctx context.Context, request Revert, proved, position gtid.Set) error {
-	const attempts, pause = 20, 25 * time.Millisecond
-	for range attempts {
-		if err := a.endDumpThreads(ctx); err != nil {
-			return err
-		}
-		now, err := a.readForRevert(ctx, request)
-		if err != nil {
-			return err
-		}
-		if added := now.State.Executed.Subtract(proved); !added.Empty() {
-			return a.failed("it has executed %s during the revert", added)
-		}
-		switch err := a.do(ctx, a.session.Dialect.ResetBinlogs(now, position)); {
-		case client.ErrorNumber(err) == client.LockWaitTimeout:
-			return fmt.Errorf("%w; if a backup is running, wait for its end, and repeat the command", err)
-		case client.ErrorNumber(err) != client.BinlogInUse:
-			return err
-		}
-		async.Sleep(ctx, pause) // the next statement notices the end of ctx
-	}
-	return a.failed("its binary logs cannot be deleted while a session reads them; look for `Binlog Dump` and " +
-		"`SHOW BINLOG EVENTS` in `SHOW PROCESSLIST`, stop that reader, and repeat the command")
-}
-
-// forgetReceived deletes a relay log of MySQL that would still report reverted transactions as
-// received. The next repoint deletes it anyway.
-func (a *actor) forgetReceived(ctx context.Context, r *dialect.Reading, reverted gtid.Set) error {
-	if c := r.DefaultChannel(); c != nil && c.Delay == 0 && r.State.Flavor == string(gtid.MySQL) &&
-		!c.Received.Intersect(reverted).Empty() {
-		return a.do(ctx, a.session.Dialect.ResetRelayLog(c.Channel))
-	}
-	return nil
+	return p.done, a.endRevert(ctx, r, proved)
 }

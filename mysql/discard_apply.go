@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -15,7 +16,8 @@ import (
 )
 
 // endEarlierRevert takes the lock that a session holds during a revert. It ends the session of a
-// former leader, and waits for its rollback or its commit.
+// former leader, and waits for its rollback or its commit. It lets a reset of the binary logs
+// finish, because the position follows in the same request.
 func (a *actor) endEarlierRevert(ctx context.Context) error {
 	const query = "SELECT GET_LOCK('remora revert', 1) AS has_lock, IS_USED_LOCK('remora revert') AS holder"
 	for {
@@ -23,7 +25,13 @@ func (a *actor) endEarlierRevert(ctx context.Context) error {
 		if err != nil || result.First().On("has_lock") {
 			return a.fail(sqltext.Plain(query), err)
 		}
-		if holder := result.First().Integer("holder"); holder > 0 {
+		list, err := a.processes(ctx, a.session)
+		if err != nil {
+			return err
+		}
+		holder := result.First().Integer("holder")
+		isResetting := func(line sqltext.Row) bool { return line.Integer("Id") == holder && dialect.IsReset(line["Info"]) }
+		if holder > 0 && !slices.ContainsFunc(list, isResetting) {
 			if err := a.endSession(ctx, holder); err != nil {
 				return err
 			}

@@ -40,6 +40,9 @@ func (a *actor) promote(ctx context.Context, step model.Step) error {
 	if err == nil {
 		err = a.continueNumbers(ctx, r)
 	}
+	if err == nil {
+		err = a.reserve(ctx, r, step.Removed)
+	}
 	if err != nil {
 		a.forbidAdminWrites(ctx, r)
 		return err
@@ -160,6 +163,9 @@ func (a *actor) setWritable(ctx context.Context, step model.Step) error {
 			a.forbidAdminWrites(ctx, r)
 			return err
 		}
+	}
+	if err := a.reserve(ctx, r, step.Removed); err != nil {
+		return err
 	}
 	if step.Events != nil && a.mayHaveEvents(ctx) {
 		a.startEvents(ctx, r, model.Step{EventsOf: a.addr})

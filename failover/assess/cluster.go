@@ -165,7 +165,11 @@ func Of(input *model.Input) *Cluster {
 	c.addHistories()
 	c.updateRecords()
 	for _, s := range c.Servers {
-		s.Errant, s.Integrity = c.errant(s), c.integrityOf(s, c.taints)
+		s.Errant = c.errant(s)
+	}
+	c.updateExtras()
+	for _, s := range c.Servers {
+		s.Integrity = c.integrityOf(s, c.taints)
 	}
 	c.updateDoubts()
 	return c

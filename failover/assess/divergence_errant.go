@@ -69,7 +69,7 @@ func (c *Cluster) errant(s *Server) gtid.Set {
 	if s == nil || s.state == nil || s == c.Primary {
 		return gtid.Set{}
 	}
-	return s.Record.Errant.Subtract(c.primaryReading().Received()).Union(c.ownTransactions(s))
+	return s.Record.Errant.Subtract(c.primaryReading().Received()).Union(c.ownTransactions(s).Subtract(c.reservedOn(s)))
 }
 
 // ownTransactions are the errant transactions that do not claim the origin of the primary.

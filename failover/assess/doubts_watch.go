@@ -36,7 +36,7 @@ func (c *Cluster) mayChange(s *Server) bool {
 	action := s.Record.Manual.Action
 	isMoved := action == model.MoveStart || (action == model.MoveDetach && !s.IsReplica()) || c.IsMoving(s.Addr)
 	isRejoined := c.ActiveRejoin(s.Addr) != nil || c.RunningRevert(s.Addr) != nil
-	mayBeReverted := !s.Errant.Empty() || s.state.HasUnprovedRevert
+	mayBeReverted := !s.Errant.Empty() || s.HasOpenRevert()
 	isSiteChanged := c.IsChangingRole() || c.IsRewritingHistory()
 	isOfOthers := c.Observed || s.state.IsUnmanaged()
 	return slices.Contains([]bool{isMoved, isRejoined, mayBeReverted, isSiteChanged, isOfOthers}, true)

@@ -49,7 +49,10 @@ func (c *Cluster) WithNewServer(s topology.Server, isCopied bool) *Cluster {
 func (c *Cluster) Trusting(a topology.Addr) *Cluster {
 	return c.With(func(x *model.Input) {
 		x.Records = c.Records.WithTaints(model.AfterCopy(c.taints, a, c.PrimaryAddr)).
-			With(a, func(r *model.Record) { r.Cloning, r.Errant = nil, gtid.Set{} })
+			With(a, func(r *model.Record) {
+				r.Cloning, r.Errant, r.Revert = nil, gtid.Set{}, nil
+				r.Extra.Remove(r.Extra.Held)
+			})
 		x.Heartbeats.Replicas, x.ServerTests, x.Claims = nil, nil, nil
 		if t := c.LastTest(c.PrimaryAddr); t != nil { // a restore does not change the binary logs of the primary
 			x.ServerTests = []model.ServerTest{{Server: t.Server, At: t.At, Purged: t.Purged}}

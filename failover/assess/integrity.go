@@ -168,8 +168,8 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 			"so Remora treats the cloned data as incomplete", x.Donor, a, c.Ago(x.Since))}
 	case s == c.Primary:
 		return yes
-	case s.WasRead() && s.state.HasUnprovedRevert:
-		return unprovedRevert(a)
+	case s.HasOpenRevert():
+		return openRevert(s)
 	case s.mayHaveLostRelaxedCommits(): // a taint follows
 		return Verdict{Unknown, Incomplete, fmt.Sprintf("the rows on %s may differ from its GTIDs, because %s",
 			a, model.RestartedWhileRelaxed)}
@@ -183,6 +183,8 @@ func (c *Cluster) integrityOf(s *Server, taints []model.Taint) Verdict {
 		return taint
 	case !s.WasRead():
 		return Verdict{}
+	case !c.hiddenOn(s).Empty():
+		return c.mayHaveRemovedRows(s)
 	case h != nil && h.Missing > 0:
 		return Verdict{No, Incomplete, fmt.Sprintf("%s has skipped transactions. Its GTID set is complete, "+
 			"but its copy of Remora's heartbeat table is missing %s", a, phrase.Plural(int(min(h.Missing, 1<<30)), "update", "updates"))}

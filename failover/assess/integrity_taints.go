@@ -214,7 +214,7 @@ func (c *Cluster) remainingTaints() (list []model.Taint) {
 func (c *Cluster) updatedTaints(unsettled []topology.Addr) (list []model.Taint) {
 	list = c.remainingTaints()
 	for _, s := range c.Servers {
-		if s == c.Primary || s.state == nil || slices.Contains(unsettled, s.Addr) {
+		if s == c.Primary || s.state == nil || s.Record.Revert.IsOpen() || slices.Contains(unsettled, s.Addr) {
 			continue
 		}
 		for _, reason := range c.newReasons(s, list) {

@@ -55,6 +55,8 @@ func (p Link) follows(fetch Verdict) Verdict {
 		return Verdict{No, SameID, fmt.Sprintf("%s has the same server_id as %s", r.Addr, from.Addr)}
 	case c.hasIDOfPrimary(r): // Remora does not change a server that may be the primary
 		return Verdict{No, SameID, fmt.Sprintf("%s has the same server_id as primary %s", r.Addr, c.PrimaryAddr)}
+	case r.Integrity.Reason == Unproved:
+		return r.Integrity
 	case fetch.Answer == No:
 		return fetch
 	case skipsOwnTransactions(from, r):

@@ -228,6 +228,7 @@ func (c *Cluster) Comparisons() (list []model.Comparison) {
 			continue
 		}
 		x.Extra = x.Extra.Union(unsaved)
+		x.Unreplicated = x.Extra
 		if !unsaved.Empty() {
 			x.Lost = append(x.Lost, model.LostPart{Set: unsaved, Precision: model.LossEstimated,
 				Message: fmt.Sprintf("%s of %s are not on the primary", ClipSet(unsaved), s.Addr)})

@@ -106,7 +106,8 @@ type Channel struct {
 func (c *Cluster) newServer(server *topology.Server) *Server {
 	s := &Server{Addr: server.Addr, Identity: server.Identity, Reach: server.Reach, ReadAt: server.ReadAt, Views: server.Views,
 		cluster: c,
-		state:   c.withSiteFacts(server.State), Record: new(c.Records.Of(server.Addr))}
+		Record:  new(c.Records.Of(server.Addr))}
+	s.state = withRevertFacts(c.withSiteFacts(server.State), s.Record.Revert)
 	st := s.state
 	if st == nil {
 		return s

@@ -28,6 +28,7 @@ func (c *Cluster) updateRecords() {
 		c.updateEvents(s)
 		updateTLS(s, r)
 		updateStart(s, r)
+		updateRevert(s)
 		if s == c.Primary {
 			c.updatePrimary(r)
 			continue
@@ -133,15 +134,15 @@ func (c *Cluster) changedDoubts() (changed []model.Record) {
 }
 
 // changedWithoutPrimary returns the records of new acknowledgers, of old primaries that were found
-// fenced, of unsafe starts, of doubted servers, and of changed TLS options. These facts only make
-// Remora more careful.
+// fenced, of unsafe starts, of doubted servers, of extra transactions, and of changed TLS options.
+// These facts only make Remora more careful.
 func (c *Cluster) changedWithoutPrimary() (changed []model.Record) {
 	for _, s := range c.Servers {
 		r := c.Records.Of(s.Addr)
 		if s.Acknowledges(c.PrimaryAddr).Answer == Yes && (!r.Acks.May || r.Acks.Until != nil) {
 			r.MarkAsAcknowledger(s.Record.KnownRestart())
 		}
-		r.TLS = s.Record.TLS
+		r.TLS, r.Extra = s.Record.TLS, s.Record.Extra
 		updateStart(s, &r)
 		if !reflect.DeepEqual(r.Doubts, s.Record.Doubts) || s.Record.Watch.BootID == "" {
 			r.Doubts, r.Watch, r.Manual = s.Record.Doubts, s.Record.Watch, s.Record.Manual

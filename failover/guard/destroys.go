@@ -98,6 +98,9 @@ func (k *check) refuseRevertWithoutPrimary() *model.Refusal {
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
 	k.step.Limits.FormerReplicas = k.NamesOfNonReplicas(k.step.Target)
+	if k.server.HasResetItsLogs() {
+		return nil, nil
+	}
 	if holder, lost := k.LostByPrimary(); holder != nil {
 		return reason.New(message), model.RefuseServer(holder.Addr, "last_copy", "primary %s has lost %s that %s still has",
 			k.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), holder.Addr).
@@ -106,7 +109,8 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	if no := k.refuseRevertWithoutPrimary(); no != nil {
 		return reason.New(message), no
 	}
-	if extra := k.ExtraOf(k.server); !k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra) {
+	wasAllowed := k.IsPromotionOrCommand || (k.step.Kind == model.Discard && k.server.HasOpenRevert())
+	if extra := k.ExtraOf(k.server); !wasAllowed && !k.IsSaved(k.step.Target, extra) {
 		return reason.New(message), model.RefuseServer(k.step.Target, "last_copy", "%s has the only copy of %s",
 			k.step.Target, assess.ClipSet(extra)).Advising("wait until Remora has saved them")
 	}

@@ -97,6 +97,9 @@ func Check(c *assess.Cluster, step model.Step, consent Consent) (model.Step, *mo
 	if step.Kind.Info().Executor == model.ByServers {
 		refusal = k.server.RefuseGroupMember()
 	}
+	if attaches := step.Kind == model.Repoint || step.Kind == model.StartReplica; attaches && k.server.HasOpenRevert() {
+		refusal = model.RefuseServer(step.Target, model.RuleClone, "%s", k.server.Integrity.Message)
+	}
 	for _, kind := range step.Kind.Info().Effects {
 		if !k.server.WasRead() { // only steps that wait or fence are planned for it
 			break

@@ -29,6 +29,8 @@ type Change struct {
 	SyncedIn string `json:"synced_in,omitempty"`
 	// Unconfirmed is added to that of the record.
 	Unconfirmed *gtid.Set `json:"unconfirmed,omitempty"`
+	// Revert replaces that of the record.
+	Revert *ProvedRevert `json:"revert,omitzero" feature:"revert_records"`
 }
 
 // Suspended are the settings that Remora has turned off until a server has applied its relay log.
@@ -99,6 +101,10 @@ func (r *Record) Note(c Change, now time.Time) {
 	}
 	if c.Unconfirmed != nil {
 		r.Unconfirmed = r.Unconfirmed.Union(*c.Unconfirmed)
+	}
+	if c.Revert != nil {
+		r.Revert = c.Revert
+		r.Extra.Remove(c.Revert.Set)
 	}
 	if c.Relaxes.IsSet() && !r.Undo.Has(RelaxedSyncing) {
 		add(RelaxedSyncing, EarlierState{Syncing: c.Relaxes})

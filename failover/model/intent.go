@@ -230,6 +230,9 @@ type Recovery struct {
 	Lost []LostPart `json:"lost,omitempty"`
 	// IsCompared is true if the old primary has returned, and Lost has all that only it had.
 	IsCompared bool `json:"is_compared,omitempty"`
+	// Unreplicated are all transactions that only the old primary had when it returned. A reader of
+	// its binary log may have published them. Until then, that applies to all beyond PromotedWith.
+	Unreplicated gtid.Set `json:"unreplicated,omitzero" since:"3"`
 	// HasNewLoss is true if a loss became known after the last acknowledgement.
 	HasNewLoss bool `json:"has_new_loss,omitempty"`
 	// MissingReplicas are those of the intent's Replicas that did not replicate from the primary when

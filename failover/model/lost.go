@@ -184,6 +184,8 @@ type Comparison struct {
 	Server   topology.Addr `json:"server"`
 	// Extra is everything that only the old primary had, including heartbeats.
 	Extra gtid.Set `json:"extra,omitzero"`
+	// Unreplicated is Extra for [Recovery.Unreplicated], which an earlier format lacks.
+	Unreplicated gtid.Set `json:"unreplicated,omitzero" feature:"revert_records"`
 	// Lost describes the part of Extra that changes data, or may do so.
 	Lost []LostPart `json:"lost,omitempty"`
 	// IsComplete is true if the old primary still had everything that it had ever committed.
@@ -207,7 +209,26 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 		part.IsUnacknowledged = r.ProvesUnacknowledged(part.Set)
 		parts = append(parts, part)
 	}
+	r.Unreplicated = x.Unreplicated
 	return r.WithLoss(parts, x.IsComplete)
+}
+
+// DescribePublished describes which transactions a reader of the old primary's binary log may have
+// published, although the new primary lacks them. It is empty if there are none.
+func (r *Recovery) DescribePublished() string {
+	const subject = "a reader of the binary log of %s may have published "
+	switch from := r.Intent.From; {
+	case !r.Outcome.HasPromoted():
+		return ""
+	case r.IsCompared && !r.Unreplicated.Empty():
+		return fmt.Sprintf(subject+"%s, which %s lacks", from, r.Unreplicated, r.To)
+	case r.Intent.Kind != KindFailover || r.PromotedWith.Empty():
+		return ""
+	case !r.Unreplicated.Empty():
+		return fmt.Sprintf(subject+"%s and later transactions, which %s lacks", from, r.Unreplicated, r.To)
+	}
+	return fmt.Sprintf("if a reader of the binary log of %s has transactions of that server beyond %s, %s lacks them",
+		r.Intent.From, r.PromotedWith, r.To)
 }
 
 // WithLoss returns the recovery with newer knowledge of its loss. An earlier acknowledgement does

@@ -73,6 +73,10 @@ type Record struct {
 	Watch Watch `json:"watch,omitzero" feature:"doubts"`
 	// Errant are transactions that claim to be from the primary, and that the primary did not write.
 	Errant gtid.Set `json:"errant,omitzero"`
+	// Revert is set from the proof of a revert until the server has a source again.
+	Revert *ProvedRevert `json:"revert,omitzero" feature:"revert_records"`
+	// Extra are the transactions of members that the primary lacked, and that the server has or had.
+	Extra ExtraGTIDs `json:"extra,omitzero" feature:"revert_records"`
 	// WasUnsynced is true if the server failed as a primary that did not sync its commits to disk.
 	WasUnsynced bool `json:"was_unsynced,omitempty"`
 }

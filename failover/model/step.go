@@ -111,6 +111,8 @@ type Execution struct {
 	MayHaveUsedTLS bool `json:"-"`
 	// UndoList is that of the record of Target.
 	UndoList UndoList `json:"-"`
+	// Removed are the GTIDs that Target must not give to new transactions.
+	Removed gtid.Set `json:"-"`
 	// Announce commits a temporary change before the adapter makes it.
 	Announce func(Change) error `json:"-"`
 }

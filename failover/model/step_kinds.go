@@ -202,7 +202,7 @@ var stepKindTable = map[StepKind]StepKindInfo{
 	EnableEvents: {Name: "enable events on TARGET", Executor: ByServers, Limit: 3 * usual,
 		Starts: StartsNoReplication, InParts: true},
 	Inject: {Name: "inject empty transactions on TARGET", Executor: ByServers, Limit: usual,
-		Starts: StartsNoReplication},
+		Starts: StartsNoReplication, InParts: true},
 	Detach: {Name: "detach TARGET", Executor: ByServers, Limit: usual,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{DeletesRelayLog, DeletesUpstreamLog, EndsSessions, FencesProxies}},

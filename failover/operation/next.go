@@ -310,10 +310,13 @@ func (t *decider) finishDrain() Action {
 	return a
 }
 
-// interrupted repeats only MySQL's CLONE. The result of a user's command is unknown, and the
-// command may even be running still.
+// interrupted repeats only MySQL's CLONE, and a revert whose progress is known. The result of a
+// user's command is unknown, and the command may even be running still.
 func (t *decider) interrupted() Action {
 	if t.task.Phase == model.PhaseCopying && t.Policy.Clone.Command == "" {
+		return t.enter(model.PhaseWaiting)
+	}
+	if t.task.Phase == model.PhaseReverting && t.op.IsRejoin() && t.KnowsProgressOfRevert(t.server) {
 		return t.enter(model.PhaseWaiting)
 	}
 	t.op.IsInterrupted = true

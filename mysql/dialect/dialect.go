@@ -85,8 +85,11 @@ type Dialect interface {
 	// ApplierSettings returns a query for the settings that affect BINLOG statements: `packet`, and
 	// where they matter `mode` and `triggers`.
 	ApplierSettings() string
+	// SetSourceUser changes the account of a stopped MySQL replica, and deletes its relay log. Without
+	// an account, it cannot connect. The statement is empty for other servers.
+	SetSourceUser(r *Reading, user string) sqltext.Statement
 	// ResetBinlogs deletes the binary logs and sets the position without them. The server has no
-	// valid position in between, so this is one statement.
+	// valid position in between, so both are in one request.
 	ResetBinlogs(r *Reading, position gtid.Set) sqltext.Statement
 }
 

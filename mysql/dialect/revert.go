@@ -2,6 +2,8 @@ package dialect
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -43,27 +45,17 @@ type Revert struct {
 	Restore []sqltext.Statement
 }
 
-// newRevert turns semi-sync off, because the server has no replica that could acknowledge the
-// commit.
 func newRevert(r *Reading) Revert {
 	logRows := sqltext.Plain("SET SESSION binlog_format='ROW', binlog_row_image='FULL'")
 	if r.logsOnlyRows {
 		logRows = sqltext.Plain("SET SESSION binlog_row_image='FULL'")
 	}
-	s := Revert{Prepare: []sqltext.Statement{logRows}}
-	if r.State.SemiSync.SourceEnabled {
-		s.Prepare = append(s.Prepare, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=0"))
-		s.Restore = append(s.Restore, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=1"))
-	}
-	return s
+	before, after := r.LocalCommits()
+	return Revert{Prepare: append([]sqltext.Statement{logRows}, before...), Restore: after}
 }
 
 func (mariadb) RevertSession(r *Reading) Revert {
 	s := newRevert(r)
-	if r.isNoAdmin {
-		allow, forbid := r.AdminWrites()
-		s.Prepare, s.Restore = append(s.Prepare, allow), append(s.Restore, forbid)
-	}
 	s.Begin = []sqltext.Statement{
 		sqltext.Plain("SET SESSION gtid_domain_id=%d, server_id=%d, binlog_annotate_row_events=0", revertDomain, r.State.ServerID),
 		sqltext.Plain("START TRANSACTION READ WRITE"),
@@ -71,16 +63,14 @@ func (mariadb) RevertSession(r *Reading) Revert {
 	return s
 }
 
-// RevertSession: super_read_only also applies to Remora, read_only does not.
-func (m *mysql) RevertSession(r *Reading) Revert {
+func (*mysql) RevertSession(r *Reading) Revert {
 	s := newRevert(r)
-	s.Prepare = append(s.Prepare, sqltext.Plain(SuperReadOnlyOff),
+	s.Prepare = append(s.Prepare,
 		sqltext.Plain("SET SESSION binlog_row_value_options='' /*!80020 , binlog_transaction_compression=0 */"))
 	s.Begin = []sqltext.Statement{
 		sqltext.Plain("SET SESSION gtid_next='%s'", RevertID(r.State)), sqltext.Plain("START TRANSACTION READ WRITE"),
 	}
 	s.End = []sqltext.Statement{sqltext.Plain("SET SESSION gtid_next='AUTOMATIC'")}
-	s.Restore = append(s.Restore, m.SetReadOnly(true))
 	return s
 }
 
@@ -89,3 +79,58 @@ func (mariadb) ApplierSettings() string {
 }
 
 func (*mysql) ApplierSettings() string { return "SELECT @@max_allowed_packet AS packet" }
+
+var resetWords = regexp.MustCompile(`\bRESET (MASTER|BINARY LOGS)\b|^SET GLOBAL gtid_(slave_pos|purged)=`)
+
+// IsReset reports whether a text of the process list is a part of [Dialect.ResetBinlogs].
+func IsReset(statement string) bool { return resetWords.MatchString(statement) }
+
+func (mariadb) SetSourceUser(*Reading, string) sqltext.Statement { return sqltext.Statement{} }
+
+func (m *mysql) SetSourceUser(r *Reading, user string) sqltext.Statement {
+	c := r.DefaultChannel()
+	if c == nil {
+		return sqltext.Statement{}
+	}
+	return sqltext.Plain("%s TO %s_USER=%s%s", m.changeSource, m.source, sqltext.Quote(user), forChannel(c.Channel))
+}
+
+// LocalCommits returns the statements around commits of Remora on a read-only server, for which no
+// replica has to acknowledge.
+func (r *Reading) LocalCommits() (before, after []sqltext.Statement) {
+	if allow, forbid := r.AdminWrites(); allow.SQL != "" {
+		before, after = append(before, allow), append(after, forbid)
+	}
+	if r.State.SemiSync.SourceEnabled {
+		before = append(before, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=0"))
+		after = append(after, setGlobals("rpl_semi_sync_"+r.semiSync.source+"_enabled=1"))
+	}
+	return before, after
+}
+
+// Reusable returns the GTIDs of a set that the server could give to its next transactions. On
+// MariaDB it returns the last one of each domain.
+func (r *Reading) Reusable(set gtid.Set) (own gtid.Set) {
+	st := r.State
+	if r.IsMariaDB() {
+		set = set.Ends()
+	}
+	for entry := range strings.SplitSeq(set.String(), ",") {
+		ids, err := gtid.Parse(entry)
+		if err == nil && (ids.HasServer(st.ServerID) || strings.HasPrefix(entry, strings.ToLower(st.ServerUUID)+":")) {
+			own = own.Union(ids)
+		}
+	}
+	if r.IsMariaDB() {
+		return own.AheadOf(st.Executed).Union(own.OutsideDomainsOf(st.Executed))
+	}
+	return own.Subtract(st.Executed)
+}
+
+// SkipNumbers lets MariaDB continue after a GTID, with a logged statement that changes no data.
+func SkipNumbers(domain string, last uint64) []sqltext.Statement {
+	return []sqltext.Statement{
+		sqltext.Plain("SET SESSION gtid_domain_id=%s", domain), sqltext.Plain("SET SESSION gtid_seq_no=%d", last+1),
+		sqltext.Plain("FLUSH QUERY CACHE"), sqltext.Plain("SET SESSION gtid_domain_id=DEFAULT"),
+	}
+}

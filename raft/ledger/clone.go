@@ -32,7 +32,8 @@ func (d *EndClone) change(_ *State, c *Cluster, _ entry) Result {
 	before := c.Records
 	c.Records = c.Records.With(d.Server, func(r *model.Record) {
 		if !d.Unchanged {
-			r.Errant, r.WasUnsynced = gtid.Set{}, false
+			r.Errant, r.WasUnsynced, r.Revert = gtid.Set{}, false, nil
+			r.Extra.Remove(r.Extra.Held)
 			r.Doubts, r.Watch = c.doubtsAfterCopy(r.Cloning), model.Watch{}
 		}
 		r.Cloning = nil

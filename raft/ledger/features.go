@@ -36,6 +36,7 @@ var Features = []Feature{
 	{Name: FeatureDoubts, Title: "doubts about the data of replicas", Format: 2},
 	{Name: "optional_tables", Title: "the policy key optional_tables", Format: 2, IsRequested: true},
 	{Name: "awaits_checks", Title: "the management of new clusters without `remora cluster manage`", Format: 2},
+	{Name: "revert_records", Title: "the records that complete an interrupted revert and reserve its GTIDs", Format: 3},
 }
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.

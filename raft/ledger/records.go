@@ -53,7 +53,8 @@ func mergeRecords(r, o model.Record) model.Record {
 	r.Cloning, r.Manual, r.PrimaryChange = cmp.Or(r.Cloning, o.Cloning), cmp.Or(r.Manual, o.Manual),
 		cmp.Or(r.PrimaryChange, o.PrimaryChange)
 	r.Strangers, r.Excluded = cmp.Or(r.Strangers, o.Strangers), cmp.Or(r.Excluded, o.Excluded)
-	r.TLS = cmp.Or(r.TLS, o.TLS)
+	r.TLS, r.Revert = cmp.Or(r.TLS, o.TLS), cmp.Or(r.Revert, o.Revert)
+	r.Extra.Held, r.Extra.Removed = r.Extra.Held.Union(o.Extra.Held), r.Extra.Removed.Union(o.Extra.Removed)
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Undo = o.Undo.With(r.Undo...)
 	for _, d := range o.Doubts {

@@ -13,7 +13,7 @@ import (
 // TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
 func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.Discarded, error) {
 	return s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
-		IsDry: true})
+		IsDry: true, Earlier: s.lastRevert(step)})
 }
 
 // Revert reverts the transactions of a step.
@@ -29,13 +29,17 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
 	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until,
-		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress})
+		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress, Earlier: s.lastRevert(step), Announce: step.Announce})
 	if err != nil {
 		return err
 	}
 	s.Log.Warn("extra transactions reverted", "server", step.Target,
 		"set", step.Until.String(), "transactions", done.Transactions, "rows", done.Rows)
 	return nil
+}
+
+func (s *Steps) lastRevert(step model.Step) *model.ProvedRevert {
+	return s.Ledger.State().Clusters[s.Cluster].Records.Of(step.Target).Revert
 }
 
 // Running returns the reverts that are running, sorted by server.

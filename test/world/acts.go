@@ -176,8 +176,8 @@ func (a acts) act(ctx context.Context, s *server, step model.Step) error {
 	return do(s, ctx, step)
 }
 
-// serverActs are the functions for the acts on a server. Inject and SetVariables are missing,
-// because no schedule uses them.
+// serverActs are the functions for the acts on a server. SetVariables is missing, because no
+// schedule uses it.
 var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) error{
 	model.SetReadOnly:      (*server).setReadOnly,
 	model.CatchUp:          (*server).catchUp,
@@ -197,6 +197,7 @@ var serverActs = map[model.StepKind]func(*server, context.Context, model.Step) e
 	model.StopReplica:      locked(func(s *server) { s.stopIO(); s.sql = false; s.notify() }),
 	model.Detach:           locked((*server).detach),
 	model.Clone:            (*server).clone,
+	model.Inject:           (*server).inject,
 
 	model.FollowUpstream: (*server).followUpstream,
 	model.StopUpstream:   locked((*server).stopIO),
@@ -329,6 +330,7 @@ func (s *server) promote(_ context.Context, step model.Step) error {
 		s.forget()
 	}
 	s.w.checks.promoted(s)
+	s.reserve(step)
 	s.openLocked(step.SemiSync)
 	s.w.checks.checkWaivers(s)
 	s.event = step.Events != nil
@@ -356,6 +358,7 @@ func (s *server) open(_ context.Context, step model.Step) error {
 		}
 	}
 	s.w.checks.reopened(s)
+	s.reserve(step)
 	s.openLocked(step.SemiSync)
 	s.event = s.event || step.Events != nil
 	return nil
@@ -404,6 +407,7 @@ func (s *server) repoint(ctx context.Context, step model.Step) error {
 	if s.followsUpstream() {
 		s.w.failLocked("invariant 1: %s gets a source in its site, and still has one in the other site", s.addr)
 	}
+	s.checkRevertHasEnded(step)
 	s.w.checks.repointed(s, step.Source)
 	same := s.source == step.Source && !s.byFile && s.sqlError == "" && (s.ioError == "" || s.io != topology.ThreadNo)
 	semi := step.SemiSync.Unmet(s.state()) != nil

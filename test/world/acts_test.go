@@ -8,8 +8,8 @@ import (
 )
 
 func TestTheSimulationKnowsEachActOnServers(t *testing.T) {
-	// No simulated policy injects, and no simulated cluster is a site.
-	unused := []model.StepKind{model.Inject, model.SetVariables,
+	// No simulated cluster is a site.
+	unused := []model.StepKind{model.SetVariables,
 		model.FollowUpstream, model.StopUpstream,
 		model.LeaveUpstream}
 	for act, info := range model.StepKinds() {

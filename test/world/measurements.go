@@ -13,7 +13,6 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql"
 )
 
@@ -310,24 +309,6 @@ func (m measurements) SaveTransactions(ctx context.Context, a topology.Addr, wan
 		err = errors.New("its binary logs do not contain the transactions")
 	}
 	return saved, err
-}
-
-func (m measurements) Discard(ctx context.Context, r mysql.Revert) (mysql.Discarded, error) {
-	extra := r.Set
-	return mysql.Discarded{}, m.query(ctx, r.Server, func(s *server) {
-		if r.IsDry || !s.readOnly {
-			return
-		}
-		s.checkRevert(extra)
-		s.checkLogsUnneeded(extra)
-		kept := xslices.Filter(s.log, func(t *txn) bool { return !extra.Contains(s.idOf(t)) })
-		s.w.eventLocked("%s: %s reverts %s", m.p.node.name, s.addr, extra)
-		s.forget()
-		s.log, s.at, s.counted, s.heads, s.synced = nil, map[*txn]int{}, 0, nil, len(kept)
-		for _, t := range kept {
-			s.append(t)
-		}
-	})
 }
 
 func (measurements) CheckSaved(context.Context, topology.Addr, io.Reader) ([]model.SavedTransaction, error) {

@@ -33,6 +33,9 @@ func NewReturnSchedule(seed uint64, isMySQL bool) Schedule {
 	case 3:
 		s.AckTimeout = time.Second / 20 // few commits follow it, so the binary log shows nothing
 		s.Faults[1].At, s.Faults[1].Kind = cut+d.between(s.AckTimeout, 3*s.AckTimeout), Crash
+	case 4: // during its revert
+		at := returns + d.between(0, time.Second)
+		s.Faults = append(s.Faults, Fault{At: at, For: time.Second, Kind: Crash, Who: a})
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
@@ -97,6 +100,7 @@ func (s *server) clone(_ context.Context, step model.Step) error {
 	}
 	s.w.eventLocked("%s is cloned from %s", s.addr, donor.addr)
 	s.forget()
+	s.revertPhase = notReverting
 	s.copyData(donor)
 	return nil
 }

@@ -49,7 +49,9 @@ type server struct {
 	isReloaded bool
 
 	syncing
-	isOutdated bool // the other site has purged the logs that it needs
+	revertPhase revertPhase
+	reverted    []*txn
+	isOutdated  bool // the other site has purged the logs that it needs
 
 	isClosing bool // it shuts down, and still serves its replicas
 	// holdsCommits keeps the next commit of a client, heldWrite, from the binary log until the server
@@ -349,6 +351,7 @@ func (s *server) restart(diskLost bool) {
 		s.log, s.at, s.relay, s.received, s.source, s.synced = nil, map[*txn]int{}, nil, nil, "", 0
 		s.counted, s.heads = 0, nil
 		s.semiSource, s.semiRepl, s.event, s.isDamaged = false, false, false, false
+		s.revertPhase, s.reverted = notReverting, nil
 	}
 	if diskLost || !s.keepsRelayLog() { // it discards its relay log, to receive it again
 		for _, t := range s.relay {
@@ -368,6 +371,10 @@ func (s *server) state() *topology.State {
 	st := s.mariaDBState()
 	if s.w.options.MySQL {
 		s.asMySQL(st)
+	}
+	st.HasUnprovedRevert = s.revertPhase == rowsReverted
+	if s.revertPhase == logsDeleted {
+		st.Executed, st.LogEmpty = gtid.Set{}, true
 	}
 	if s.followsUpstream() {
 		st.Upstream, st.Sources = &st.Sources[0], nil

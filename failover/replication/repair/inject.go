@@ -55,3 +55,12 @@ func WhyNotInject(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	}
 	return nil
 }
+
+// reserveRemoved lets the primary commit empty transactions with the GTIDs of removed ones.
+func reserveRemoved(c *assess.Cluster) (model.Step, bool) {
+	due := c.DueReservation()
+	return model.Step{
+		Kind: model.Inject, Target: c.PrimaryAddr, Until: due,
+		Reason: fmt.Sprintf("the transactions %s were removed, and their server must not use these GTIDs again", assess.ClipSet(due)),
+	}, !due.Empty() && !c.Primary.HasWaitingCommits()
+}

@@ -26,6 +26,9 @@ func PlanRejoin(c *assess.Cluster, r model.RejoinRequest) ([]model.Step, *model.
 	if c.UsesGTID {
 		rejoin = rejoinByGTID
 	}
+	if step, isDue := finishRevert(c, c.Server(r.Server)); isDue && r.Discard {
+		return guard.CheckAll(c, []model.Step{step}, consentOf(r))
+	}
 	steps, no := rejoin(c, c.Server(r.Server), r)
 	if no != nil {
 		return nil, no

@@ -80,6 +80,7 @@ func repairServer(c *assess.Cluster, s *assess.Server, add func(step model.Step,
 		add(openPrimary(c))
 		add(detachPrimary(c))
 		add(primaryEvents(c))
+		add(reserveRemoved(c))
 	case c.ActiveRejoin(s.Addr) != nil && (s.Record.Cloning == nil || c.ActiveRejoin(s.Addr).Current() != nil):
 		return
 	case s.MultiSource():
@@ -201,7 +202,10 @@ func repairReplica(c *assess.Cluster, s *assess.Server, add func(step model.Step
 	add(injectExtra(c, s))
 	repoint := repointByPosition
 	if c.UsesGTID {
-		add(autoRevert(c, s))
+		revert, isDue := autoRevert(c, s)
+		if add(revert, isDue); isDue && s.HasOpenRevert() && !IsExhausted(c, revert) {
+			return
+		}
 		add(autoClone(c, s))
 		repoint = repointByGTID
 	}
@@ -242,6 +246,10 @@ func setSuperReadOnly(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if s.Record.Undo.Has(model.AllowedAdminWrites) && !s.IsFullyReadOnly() {
 		return model.Step{Kind: model.SetReadOnly, Target: s.Addr,
 			Reason: fmt.Sprintf("super_read_only is off on %s since its promotion was rolled back", s.Addr)}, true
+	}
+	if s.HasOpenRevert() && !s.IsFullyReadOnly() {
+		return model.Step{Kind: model.SetReadOnly, Target: s.Addr,
+			Reason: fmt.Sprintf("super_read_only is off on %s, and its revert has not ended", s.Addr)}, true
 	}
 	if s.IsFullyReadOnly() || c.Downtime(s.Addr) != nil || c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
 		return model.Step{}, false
@@ -309,7 +317,8 @@ func couldReleaseCommits(c *assess.Cluster, s *assess.Server) bool {
 // transactions and can apply what the primary writes. As in a recovery, a replica with a taint
 // stays a replica, and may acknowledge. A failover then accounts for it like for any other.
 func canFollowPrimary(c *assess.Cluster, s *assess.Server) bool {
-	return s.Below(c.Primary).CanMove() && (s.IsReplica() || c.RowsMayDiffer(s.Addr, c.PrimaryAddr) == nil)
+	hasSameRows := c.RowsMayDiffer(s.Addr, c.PrimaryAddr) == nil && c.HiddenExtra(s).Empty()
+	return s.Below(c.Primary).CanMove() && (s.IsReplica() || hasSameRows)
 }
 
 // wrongSource describes what is wrong with the source of a replica. It is nil if the replica

@@ -23,6 +23,9 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	extra := c.ExtraOf(s)
 	isLeftToOperator := c.Policy.Rejoin == policy.RejoinManual || c.Downtime(s.Addr) != nil
 	isInUse := s.IsReplica() || !s.IsFullyReadOnly() || len(c.ReplicasOf(s.Addr)) > 0
+	if s.HasOpenRevert() {
+		return finishRevert(c, s)
+	}
 	if isLeftToOperator || isInUse || !c.MayBeReverted(s.Addr, extra) {
 		return model.Step{}, false
 	}
@@ -36,6 +39,18 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	return discardStep(c, s, extra,
 		fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", s.Addr, phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra), why)), true
+}
+
+// finishRevert continues an interrupted revert. An operator or the policy has allowed it before.
+func finishRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
+	if !s.HasOpenRevert() || !s.IsFullyReadOnly() {
+		return model.Step{}, false
+	}
+	step := discardStep(c, s, c.ExtraOf(s), s.Integrity.Message)
+	if x := s.Record.Revert; x.IsOpen() {
+		step.Until = x.Set
+	}
+	return step, !step.Until.Empty()
 }
 
 // discardStep returns the step that reverts the extra transactions of a server.
@@ -76,8 +91,8 @@ func whyUnsaved(c *assess.Cluster, s *assess.Server) string {
 // saveExtra returns the step that saves the extra transactions of a server. Each is saved only
 // once.
 func saveExtra(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
-	set := c.SavingsOf(s.Addr, c.ExtraOf(s)).Untried
-	if !c.Policy.Repair.SaveErrant || set.Empty() {
+	set := c.SavingsOf(s.Addr, c.ExtraOf(s).Union(c.HiddenExtra(s))).Untried
+	if !c.Policy.Repair.SaveErrant || set.Empty() || s.Record.Revert.IsOpen() {
 		return model.Step{}, false
 	}
 	return saveStep(c, s, set), true

@@ -42,6 +42,9 @@ func wasNeverFenced(s *assess.Server) bool {
 
 // mayRejoinWithoutPrimary reports whether a request can be served while the primary is dead.
 func mayRejoinWithoutPrimary(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) bool {
+	if r.Discard && s.HasOpenRevert() {
+		return true
+	}
 	return !r.Clone && !r.Restored && c.IsComparable(s) && c.WhyRevertWouldNotHelp(s) == nil
 }
 

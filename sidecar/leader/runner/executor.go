@@ -93,13 +93,19 @@ func (e *Executor) perform(ctx context.Context, step model.Step) error {
 	state := e.Raft.State()
 	step.Upstream = standby.PlanFor(state.Spec(e.Cluster).Upstream, state.Clusters[e.Cluster].Site)
 	record := state.Clusters[e.Cluster].Records.Of(step.Target)
-	step.UndoList = record.Undo
+	step.UndoList, step.Removed = record.Undo, state.Clusters[e.Cluster].Records.RemovedGTIDs()
+	if site := state.Clusters[e.Cluster].Site; site != nil {
+		step.Removed = step.Removed.Union(site.Reverted)
+	}
 	step.MayHaveUsedTLS = slices.ContainsFunc(ledger.FeaturesOff(state.Version), func(f ledger.Feature) bool {
 		return f.Name == ledger.FeatureReplicationTLS
 	})
 	opens := step.Kind == model.Promote || step.Kind == model.SetWritable
 	if opens && record.Undo.Has(model.RelaxedSyncing) {
 		return fmt.Errorf("%s: the syncing of that server has not been restored, so nothing was changed", step)
+	}
+	if opens && record.Revert.IsOpen() {
+		return fmt.Errorf("%s: the revert on that server has not ended, so nothing was changed", step)
 	}
 	step.Announce = func(change model.Change) error {
 		return e.recordChange(ctx, &step, state.Clusters[e.Cluster].Intent, change)
