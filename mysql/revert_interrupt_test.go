@@ -213,9 +213,12 @@ func TestAServerThatHasWrittenAfterTheResetGetsNoPosition(t *testing.T) {
 	s.exec("UPDATE lab.stamps SET v=v+1")
 	s.close()
 	x := &interruptedRevert{t: t, server: s.Server, set: since(t, s.Server, s.base), crashes: never}
-	for allowed := 0; x.phase() != afterProof; allowed++ {
-		_, _ = x.attempt(allowed) // the phase counts
-		s.close()
+	request := Revert{Server: addr(s.Server), Set: x.set, Announce: func(change model.Change) error {
+		x.record.Note(change, time.Now())
+		return errLeaderDied
+	}}
+	if _, err := servers(t, testConfig()).Discard(testContext(t), request); !errors.Is(err, errLeaderDied) {
+		t.Fatal(err)
 	}
 	x.splitReset()
 	whileOpen(t, s.Server, "INSERT INTO lab.writes VALUES (7, 7)")

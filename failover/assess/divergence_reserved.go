@@ -53,7 +53,7 @@ func (c *Cluster) readExtras(s *Server) gtid.Set {
 	if len(extra.String()) > largestExtra {
 		extra = gtid.Set{}
 	}
-	if own := filterSet(extra, s.hasWritten); !x.Held.Contains(own) {
+	if own := filterSet(extra, s.hasWritten); !x.Last.Contains(own) {
 		x.Last, x.LastHistory = own, s.state.Executed
 	}
 	x.Remove(filterSet(x.Held.Subtract(s.state.Received()), s.hasWritten))

@@ -218,7 +218,7 @@ func (r Recovery) Corrected(x Comparison) Recovery {
 func (r *Recovery) DescribePublished() string {
 	const subject = "a reader of the binary log of %s may have published "
 	switch from := r.Intent.From; {
-	case !r.Outcome.HasPromoted():
+	case !r.Outcome.HasPromoted() || (r.IsCompared && r.Unreplicated.Empty() && len(r.Lost) == 0):
 		return ""
 	case r.IsCompared && !r.Unreplicated.Empty():
 		return fmt.Sprintf(subject+"%s, which %s lacks", from, r.Unreplicated, r.To)

@@ -65,7 +65,11 @@ func newExtras() extras {
 
 // has changes the history of a server, and commits the records.
 func (x extras) has(name, own string) extras {
-	x.Inst(name).State.Executed = gtid.MustParse(scene.UUID("a") + ":1-100," + strings.Replace(own, "c:", scene.UUID("c")+":", 1))
+	st := x.Inst(name).State
+	st.Executed = gtid.MustParse(scene.UUID("a") + ":1-100," + strings.Replace(own, "c:", scene.UUID("c")+":", 1))
+	if st.IsReplica() {
+		st.Sources[0].Received = gtid.MustParse(scene.UUID("a") + ":1-100")
+	}
 	return x.commit()
 }
 
