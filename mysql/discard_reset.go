@@ -13,7 +13,7 @@ import (
 )
 
 // hasOnlyBeenReset reports whether a server is in one of the states between the proof of a revert
-// and its end. A server that has written since may have used GTIDs again, so its set proves nothing.
+// and its end. A server that has written since may have reused GTIDs, so its set proves nothing.
 func hasOnlyBeenReset(r *dialect.Reading, x *model.ProvedRevert) bool {
 	switch has := r.State.Executed; {
 	case r.State.HasUnprovedRevert:

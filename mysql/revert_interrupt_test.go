@@ -125,7 +125,7 @@ func (x *interruptedRevert) splitReset() {
 	must(x.t, x.server.SetWritable(testContext(x.t), false))
 }
 
-// checkInterrupted reverts generated cases. REMORA_SEED is the first seed, and REMORA_N their number.
+// checkInterrupted reverts generated cases. REMORA_SEED is the first seed, REMORA_N their number.
 func checkInterrupted(t *testing.T, count int, crashes revertPhase) {
 	runParallel(t)
 	if n := os.Getenv("REMORA_N"); n != "" {

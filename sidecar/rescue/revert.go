@@ -29,7 +29,8 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
 	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until,
-		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress, Earlier: s.lastRevert(step), Announce: step.Announce})
+		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress,
+		Earlier: s.lastRevert(step), Announce: step.Announce})
 	if err != nil {
 		return err
 	}
