@@ -157,7 +157,8 @@ func (x *interruptedRevert) check(s *caseServer, c workload.Case) (result string
 	s.work(t, c)
 	must(t, s.SetWritable(testContext(t), false))
 	later, reached := s.dump(t), look(t, s.Server).Executed
-	if x.set = reached.SubtractCertain(position); x.set.Empty() {
+	x.set = reached.SubtractCertain(position)
+	if x.set.Empty() {
 		return resultNoChange
 	}
 	err := x.run()
