@@ -206,6 +206,7 @@ func statementsOf(t *testing.T, d Dialect, semi semiSyncWords, channelName strin
 	from("RevertSession", slices.Concat(revert.Prepare, revert.Begin, []sqltext.Statement{sqltext.Plain("ROLLBACK")}, revert.End,
 		revert.Restore)...)
 	from("ApplierSettings", text(d.ApplierSettings()))
+	from("SetSourceUser", d.SetSourceUser(&Reading{State: st, Channels: []Channel{ch}}, "u"))
 	from("ResetBinlogs", d.ResetBinlogs(r, st.Executed))
 	pace := SourceOptions{Channel: channelName, HeartbeatPeriod: 500 * time.Millisecond, Retry: time.Second}
 	p := pace
