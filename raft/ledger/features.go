@@ -38,6 +38,7 @@ var Features = []Feature{
 	{Name: "awaits_checks", Title: "the management of new clusters without `remora cluster manage`", Format: 2},
 	{Name: "risks", Title: "the record of unmet conditions", Format: 3},
 	{Name: FeatureShutdown, Title: "the fence at the first sign of a shutdown of MySQL", Format: 3},
+	{Name: "revert_records", Title: "the records that complete an interrupted revert and reserve its GTIDs", Format: 3},
 }
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.

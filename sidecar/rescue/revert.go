@@ -14,7 +14,7 @@ import (
 // TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
 func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.Discarded, error) {
 	return s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
-		Primary: s.primary(), IsDry: true})
+		Primary: s.primary(), IsDry: true, Earlier: s.lastRevert(step)})
 }
 
 // Revert reverts the transactions of a step.
@@ -30,7 +30,8 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
 	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, Primary: s.primary(),
-		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress})
+		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress,
+		Earlier: s.lastRevert(step), Announce: step.Announce})
 	if err != nil {
 		return err
 	}
@@ -40,6 +41,10 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 }
 
 func (s *Steps) primary() topology.Addr { return s.Ledger.State().Clusters[s.Cluster].Route.Writer }
+
+func (s *Steps) lastRevert(step model.Step) *model.ProvedRevert {
+	return s.Ledger.State().Clusters[s.Cluster].Records.Of(step.Target).Revert
+}
 
 // Running returns the reverts that are running, sorted by server.
 func (s *Steps) Running() (list []model.RunningRevert) {
