@@ -71,7 +71,7 @@ var sabotages = []sabotage{
 		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
 	}},
 	{"return: clone before the transactions are saved", "invariant 18", 36, []edit{
-		never("failover/guard/destroys.go", "!k.IsPromotionOrCommand && !k.IsSaved(k.step.Target, extra)"),
+		never("failover/guard/destroys.go", "!wasAllowed && !k.IsSaved(k.step.Target, extra)"),
 		always("failover/replication/repair/rescue.go", "!c.Policy.Repair.SaveErrant || set.Empty()"),
 	}},
 	{"second: delete logs that the survivor needs", "invariant 19", 1, []edit{
