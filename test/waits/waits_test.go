@@ -35,8 +35,11 @@ func planOf(seed uint64) plan {
 	if p.link == "" {
 		p.link = []link{cut, cut, cut, slow}[random.IntN(4)]
 	}
-	if p.comment != "" || p.kind == checked { // the limit runs from the start of the wait
+	if p.comment != "" { // the limit runs from the start of the wait
 		p.wait = 0
+	}
+	if p.kind == checked { // the limit could also interrupt the large commit before it waits
+		p.wait, p.link = 0, cut
 	}
 	return p
 }

@@ -56,7 +56,7 @@ var ways = []way{
 		setting("max_transaction_idle_time", 1000)(x)
 		setting("connection_max_age_ms", 1000)(x)
 	}},
-	{name: "advised-limits", prepare: followAdvice, act: awaitLimit},
+	{name: "advised-limits", prepare: followAdvice, act: awaitLimit, link: cut},
 	{name: "server-removed", act: func(x *trial) { x.admin("DELETE FROM mysql_servers", "LOAD MYSQL SERVERS TO RUNTIME") }},
 	{name: "proxy-restart", act: func(x *trial) { lab.Must(x.t, x.proxy.Restart(x.ctx)) }},
 
