@@ -4122,6 +4122,17 @@ export interface components {
              */
             at: string;
         };
+        /** @description ExtraGTIDs follows the transactions of members that the primary lacked. */
+        ExtraGTIDs: {
+            /** @description Held are those that the server has, or may have because it was not read. */
+            held?: string;
+            /** @description Removed are those that it no longer has. Their origin must not use the GTIDs for data again. */
+            removed?: string;
+            /** @description Last are the latest ones that the server itself has written. */
+            last?: string;
+            /** @description LastHistory is all that it had then. Each copy of these data has a part of it, and no more. */
+            last_history?: string;
+        };
         /** @description FailedQuery describes why the queries of the policy have failed on a server. */
         FailedQuery: {
             /** @description Server is the address of the server, as host:port. */
@@ -4371,6 +4382,8 @@ export interface components {
             request?: components["schemas"]["Request"];
             /** @description Intent is the open intent. */
             intent?: components["schemas"]["Intent"];
+            /** @description Shutdown is the shutdown of the primary; nil: none. */
+            shutdown?: components["schemas"]["Shutdown"];
             /** @description Site is the record of a cluster with an upstream. */
             site?: components["schemas"]["Site"];
             /** @description Records are the records of the servers in the ledger. */
@@ -4541,6 +4554,8 @@ export interface components {
             from_boot_id?: string;
             /** @description WasUnsynced is true if From did not sync its commits to disk before a failover. */
             was_unsynced?: boolean;
+            /** @description Risks are the places where a condition of the promises was not met. */
+            risks?: components["schemas"]["Risk"][];
             /** @description IsInStandby is true if the cluster is a standby, so that no client writes to From. */
             is_in_standby?: boolean;
             /**
@@ -5634,6 +5649,23 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description ProvedRevert is a revert whose rows are proved. */
+        ProvedRevert: {
+            /** @description Set contains the reverted transactions. */
+            set: string;
+            /** @description Before is what the server had executed at the proof. */
+            before: string;
+            /** @description Between is what it reports after the reset, until it has its position. */
+            between?: string;
+            /** @description Position is what it has executed without Set. */
+            position?: string;
+            /** @description LogState is gtid_binlog_state after the revert, on MariaDB. */
+            log_state?: string;
+            /** @description User is the account of a MySQL replica for its source. The channel has none during the reset. */
+            user?: string;
+            /** @description HasEnded is true if the server has its position. The record stays until it has a source. */
+            has_ended?: boolean;
+        };
         /** @description ProxyCount describes how many proxies have the current route of a cluster. */
         ProxyCount: {
             /** @description Current is the number of proxies with the current route. */
@@ -5712,6 +5744,11 @@ export interface components {
             lost?: components["schemas"]["LostPart"][];
             /** @description IsCompared is true if the old primary has returned, and Lost has all that only it had. */
             is_compared?: boolean;
+            /**
+             * @description Unreplicated are all transactions that only the old primary had when it returned. A reader of
+             *     its binary log may have published them. Until then, that applies to all beyond PromotedWith.
+             */
+            unreplicated?: string;
             /** @description HasNewLoss is true if a loss became known after the last acknowledgement. */
             has_new_loss?: boolean;
             /**
@@ -5774,6 +5811,11 @@ export interface components {
             lost?: components["schemas"]["LostPart"][];
             /** @description IsCompared is true if the old primary has returned, and Lost has all that only it had. */
             is_compared?: boolean;
+            /**
+             * @description Unreplicated are all transactions that only the old primary had when it returned. A reader of
+             *     its binary log may have published them. Until then, that applies to all beyond PromotedWith.
+             */
+            unreplicated?: string;
             /** @description HasNewLoss is true if a loss became known after the last acknowledgement. */
             has_new_loss?: boolean;
             /**
@@ -6291,6 +6333,8 @@ export interface components {
             started_idle?: boolean;
             /** @description UnsafeStart is set if the present run of the server began with unsafe settings. */
             unsafe_start?: components["schemas"]["UnsafeStart"];
+            /** @description Risks are the conditions that the server did not meet at its last test. */
+            risks?: components["schemas"]["Risk"][];
             /** @description Manual is what an operator's last move has left. */
             manual?: components["schemas"]["ManualState"];
             /** @description HasOldPassword is true if the server may still use an earlier replication password. */
@@ -6309,6 +6353,10 @@ export interface components {
             watch?: components["schemas"]["Watch"];
             /** @description Errant are transactions that claim to be from the primary, and that the primary did not write. */
             errant?: string;
+            /** @description Revert is set from the proof of a revert until the server has a source again. */
+            revert?: components["schemas"]["ProvedRevert"];
+            /** @description Extra are the transactions of members that the primary lacked, and that the server has or had. */
+            extra?: components["schemas"]["ExtraGTIDs"];
             /** @description WasUnsynced is true if the server failed as a primary that did not sync its commits to disk. */
             was_unsynced?: boolean;
         };
@@ -6543,6 +6591,15 @@ export interface components {
             headline: string;
             /** @description Cause is the reason why clients cannot write. */
             cause?: string;
+        };
+        /** @description Shutdown records that a MySQL primary shuts down, or seems to. */
+        Shutdown: {
+            /** @description IsAnnounced is true if the server has said so. All proxies are then fenced. */
+            is_announced?: boolean;
+            /** @description Epoch is the epoch of that fence. The ledger sets it. */
+            epoch?: number;
+            /** @description Outcome is omitted while clients may get the answer to a commit that no replica has. */
+            outcome?: string;
         };
         /** @description Site is the record of a cluster with an upstream in the ledger. */
         Site: {
@@ -7374,6 +7431,11 @@ export interface components {
              */
             kills_on_disconnect?: boolean;
             /**
+             * @description ShortLimit names a setting with which the proxy sends KILL for a statement on the writer after
+             *     less than an hour. It is empty if there is none.
+             */
+            short_limit?: string;
+            /**
              * @description RepeatsWrites names the setting with which the proxy executes a write again after its connection
              *     broke. It is empty if there is none.
              */
@@ -7829,6 +7891,11 @@ export interface components {
             /** @description UnchangedFor is how long a replica has received no transaction. 0: unknown. */
             unchanged_for?: string;
             /**
+             * @description Released are the transactions that MariaDB had when a commit may last have returned without an
+             *     acknowledgement, as after a KILL.
+             */
+            released?: string;
+            /**
              * @description Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
              *     waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
              */
@@ -8209,6 +8276,7 @@ export type Estimate = components['schemas']['Estimate'];
 export type EventsDue = components['schemas']['EventsDue'];
 export type EventsReply = components['schemas']['EventsReply'];
 export type Expiry = components['schemas']['Expiry'];
+export type ExtraGTIDs = components['schemas']['ExtraGTIDs'];
 export type FailedQuery = components['schemas']['FailedQuery'];
 export type Finding = components['schemas']['Finding'];
 export type FindingCount = components['schemas']['FindingCount'];
@@ -8289,6 +8357,7 @@ export type PrivilegedAccount = components['schemas']['PrivilegedAccount'];
 export type PrivilegedSession = components['schemas']['PrivilegedSession'];
 export type Progress = components['schemas']['Progress'];
 export type PropertiesRequest = components['schemas']['PropertiesRequest'];
+export type ProvedRevert = components['schemas']['ProvedRevert'];
 export type ProxyCount = components['schemas']['ProxyCount'];
 export type Readiness = components['schemas']['Readiness'];
 export type Records = components['schemas']['Records'];
@@ -8326,6 +8395,7 @@ export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
 export type Setting = components['schemas']['Setting'];
 export type ShortAvailability = components['schemas']['ShortAvailability'];
+export type Shutdown = components['schemas']['Shutdown'];
 export type Site = components['schemas']['Site'];
 export type SiteQuestion = components['schemas']['SiteQuestion'];
 export type SiteReport = components['schemas']['SiteReport'];
