@@ -165,8 +165,8 @@ func sameLosses(x, y *topology.State) bool {
 
 func sameReplication(x, y *topology.State) bool {
 	sameSources := slices.EqualFunc(x.Sources, y.Sources, func(a, b topology.Source) bool { return sameSource(&a, &b) })
-	return sameSources && sameUpstream(x.Upstream, y.Upstream) && sameReplicas(x, y) &&
-		sameSemiSync(x.SemiSync, y.SemiSync) && x.Released.Equal(y.Released)
+	sameCommits := sameSemiSync(x.SemiSync, y.SemiSync) && x.Released.Equal(y.Released)
+	return sameSources && sameUpstream(x.Upstream, y.Upstream) && sameReplicas(x, y) && sameCommits
 }
 
 func sameUpstream(x, y *topology.Source) bool {

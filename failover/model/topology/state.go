@@ -102,7 +102,7 @@ type State struct {
 	Waits WaitCounters `json:"-"`
 	// Released are the transactions that MariaDB had when a commit may last have returned without an
 	// acknowledgement, as after a KILL.
-	Released gtid.Set `json:"released,omitzero"`
+	Released gtid.Set `json:"released,omitzero" since:"3"`
 	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
 	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
 	Unguarded gtid.Set `json:"unguarded,omitzero"`
