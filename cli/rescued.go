@@ -98,6 +98,7 @@ func viewRescuedCheck(p *page, id string, r api.RescuedCheck) {
 		p.say(0, warn, "These rows need new IDs, and so do the rows that refer to them, even if those apply cleanly.")
 		p.say(0, warn, "See docs/on-call/after-failover.md#reused-auto_increment-values.")
 	case count[model.SavedApplies] == len(r.Transactions):
+		p.say(0, warn, "Do not apply what no client saw succeed. `remora rescued list` shows that.")
 		p.say(0, plain, "To apply them, run the output of `remora rescued show %s` on the primary.", id)
 		p.say(0, plain, "First read its comments that begin with INEXACT. This check does not test triggers.")
 	}

@@ -21,7 +21,7 @@ func (c *Cluster) Guarantee(to *Server) model.Guarantee {
 		return c.Intent.Guarantee
 	}
 	// A proxy reports its settings only every few seconds.
-	return c.Intent.Guarantee.And(guaranteeUnless(c.whyRiskEndsGuarantee(""))).
+	return c.Intent.Guarantee.And(guaranteeUnless(c.WhyProxyEndsWaits())).
 		And(guaranteeUnless(c.whyOthersMayHaveMore(to)))
 }
 
@@ -62,6 +62,9 @@ func (c *Cluster) mayLackReleasedCommits() bool {
 	}
 	return !rest.Empty() && c.NeedsFailover()
 }
+
+// WhyProxyEndsWaits names a setting by which a proxy can make the primary confirm a waiting commit.
+func (c *Cluster) WhyProxyEndsWaits() *reason.Reason { return c.whyRiskEndsGuarantee("") }
 
 // whyRiskEndsGuarantee names such a risk of a proxy or of a primary, which may be empty.
 func (c *Cluster) whyRiskEndsGuarantee(primary topology.Addr) *reason.Reason {

@@ -348,6 +348,9 @@ func writesUnread(c *assess.Cluster) model.Writes {
 	w := model.Writes{Possible: model.WritesUnknown,
 		Cause: fmt.Sprintf("No sidecar can currently read the status of primary %s.", c.PrimaryAddr)}
 	switch {
+	case c.IsShuttingDown():
+		return impossible(fmt.Sprintf("Primary %s is shutting down. A failover can begin when its replicas are "+
+			"disconnected, after about 10 s.", c.PrimaryAddr), waitOrResume(c))
 	case isStuck(c) && outOfConnections(c):
 		return writesWithoutConnections(c)
 	case c.Primary.AcceptsLogins():

@@ -32,6 +32,9 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	}
 	causes, actions := whyNoAcknowledgement(c)
 	wait := "Commits are waiting for a semi-sync acknowledgement. Waiting does not lose data."
+	if why := c.WhyProxyEndsWaits(); why != nil {
+		wait = "Commits are waiting for a semi-sync acknowledgement, but can succeed without one: " + why.String() + "."
+	}
 	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
 		c.Policy.SemiSync.Blocked == policy.BlockedDegrade {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))

@@ -138,7 +138,7 @@ var kinds = []Info{
 	{Kind: ForceClone, Cost: CanLoseData, Forces: Clone,
 		Text:    "Back up SERVER, because it may have the only copy of some rows. Then replace its data with a copy.",
 		Command: "remora server rejoin CLUSTER SERVER --clone --allow-data-loss"},
-	{Kind: Resume, Text: "End the pause. Remora then restores writes.", Command: "remora resume CLUSTER"},
+	{Kind: Resume, Text: "End the pause, so that Remora can act.", Command: "remora resume CLUSTER"},
 	{Kind: EndDowntime, IsForMany: true, Text: "End the downtime of SERVER, so that Remora can act.",
 		Command: "remora server undrain --downtime-only CLUSTER SERVER"},
 	{Kind: Acknowledge, Text: "Review the last failover, and acknowledge it. That allows the next one.",
