@@ -119,7 +119,8 @@ func TestAServerWithNoAdminWritesIsRevertedRejoinedAndPromoted(t *testing.T) {
 // A variable with several values stands for read_only, so that the server executes the statements.
 func TestTheServerRestoresTheLevelOfReadOnlyAfterAnError(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL has super_read_only")
-	ctx, server := testContext(t), alone(t, lab.ServerOptions{})
+	server := alone(t, lab.ServerOptions{})
+	ctx := testContext(t)
 	must(t, server.SetWritable(ctx, false))
 	at := rewriting(t, server, strings.NewReplacer("@@global.read_only AS", "'NO_LOCK_NO_ADMIN' AS",
 		"read_only='NO_LOCK'", "rpl_semi_sync_master_wait_point='AFTER_COMMIT'",
@@ -135,7 +136,8 @@ func TestTheServerRestoresTheLevelOfReadOnlyAfterAnError(t *testing.T) {
 
 func TestAStricterLevelOfReadOnlyCountsAndStays(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL has super_read_only")
-	ctx, server := testContext(t), alone(t, lab.ServerOptions{})
+	server := alone(t, lab.ServerOptions{})
+	ctx := testContext(t)
 	d, err := dialect.Of("12.3.3-MariaDB")
 	must(t, err)
 	for before, want := range map[string]string{"OFF": "ON", "ON": "ON", "NO_LOCK": "NO_LOCK"} {

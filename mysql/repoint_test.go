@@ -284,8 +284,8 @@ func TestRootCountsAsAToolInTheDatabaseOfAnApplication(t *testing.T) {
 
 func TestAStoredProgramDoesNotMakeItsDefinerATool(t *testing.T) {
 	only(t, lab.MariaDB, "MySQL has super_read_only")
-	ctx := testContext(t)
 	primary := startReplication(t, lab.Spec{Servers: 2}).Servers[0]
+	ctx := testContext(t)
 	db, err := sql.Open("mysql", fmt.Sprintf("%s:%s@tcp(%s)/lab", lab.AppUser.Name, lab.AppUser.Password, primary.Addr))
 	must(t, err)
 	defer db.Close()

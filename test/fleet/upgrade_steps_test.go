@@ -48,6 +48,9 @@ func startRelease(t *testing.T, release string) *upgrade {
 		Binary:   old,
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
 		Policy:   "anti_flap: 0s\nswitchover: {max_lag: 1m}",
+		// 2909f6cf cannot set these in ProxySQL 3.0.14, and tells its user to do so.
+		Variables: map[string]string{"mysql-query_retries_on_failure": "0",
+			"mysql-kill_backend_connection_when_disconnect": "false"},
 		AdjustSidecar: func(_ int, o *lab.SidecarOptions) {
 			o.Binary = filepath.Join(installations, o.Name)
 			must(t, os.Symlink(old, o.Binary))
