@@ -50,7 +50,8 @@ hooks:
 	eventually(t, ctx, "reads on both replicas", func() (bool, string) { // each loses them while it gets semi-sync
 		before = ledState(t, ctx, f)
 		readers := xslices.Filter(before.Servers, func(s api.ServerStatus) bool { return s.ServesReads })
-		return len(readers) == 2, before.Message
+		// The status reads the epoch before the readers, so a new route can come between the two.
+		return len(readers) == 2 && ledState(t, ctx, f).Epoch == before.Epoch, before.Message
 	})
 
 	began := time.Now()
