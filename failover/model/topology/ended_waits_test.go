@@ -9,12 +9,12 @@ import (
 )
 
 func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
-	for counters, want := range map[topology.WaitCounters]string{
-		{}:                            "",
-		{Ended: 3, Acks: 1}:           "",
-		{Ended: 1}:                    "0-1-9",
-		{Ended: 3, Acks: 1, Kills: 1}: "0-1-9",
-		{Fallbacks: 1}:                "0-1-9",
+	for counters, want := range map[[2]topology.WaitCounters]string{
+		{}:                                   "",
+		{{}, {Ended: 3, Acks: 1}}:            "",
+		{{Acks: 1}, {Ended: 1, Acks: 1}}:     "", // the reading came between an acknowledgement and its effect
+		{{}, {Ended: 1}}:                     "0-1-9",
+		{{Acks: 1}, {Acks: 2, Fallbacks: 1}}: "0-1-9",
 	} {
 		var h topology.History
 		at := time.Now()
@@ -25,9 +25,9 @@ func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
 					Timeout: topology.Duration(1000000 * time.Hour)}}, at)
 		}
 		read("0-1-5", topology.WaitCounters{})
-		read("0-1-6", topology.WaitCounters{})
-		read("0-1-9", counters)
-		if got := read("0-1-12", counters).Released.String(); got != want {
+		read("0-1-6", counters[0])
+		read("0-1-9", counters[1])
+		if got := read("0-1-12", counters[1]).Released.String(); got != want {
 			t.Errorf("after %+v, clients may know %s, want %s", counters, got, want)
 		}
 	}

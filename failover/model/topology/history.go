@@ -215,21 +215,17 @@ func (s *State) noteGuarded(before *State, age time.Duration) {
 
 // noteReleased sets Released from the reading before.
 func (s *State) noteReleased(before *State) {
+	now, then := &s.Waits, before.Waits
+	now.IsQuiet = now.Acks == then.Acks
+	// A wait ends a moment after its acknowledgement, so a reading can come between the two.
+	hasEndedAlone := now.Ended != then.Ended && now.IsQuiet && then.IsQuiet
 	switch {
 	case !s.SemiSync.SourceEnabled || s.RestartedSince(before.BootID()):
-	case s.mayHaveEndedWaits(before):
+	case now.Fallbacks != then.Fallbacks, hasEndedAlone:
 		s.Released = s.Received()
 	default:
 		s.Released = before.Released.Intersect(s.Received())
 	}
-}
-
-// mayHaveEndedWaits reports whether a commit can have returned without an acknowledgement since the
-// reading before.
-func (s *State) mayHaveEndedWaits(before *State) bool {
-	now, then := s.Waits, before.Waits
-	wasKilled := now.Kills != then.Kills && s.SemiSync.Waiting+before.SemiSync.Waiting > 0
-	return wasKilled || now.Fallbacks != then.Fallbacks || (now.Ended != then.Ended && now.Acks == then.Acks)
 }
 
 // receives reports whether the replica was connected to a source.

@@ -322,10 +322,14 @@ type SemiSync struct {
 
 // WaitCounters show that a commit has stopped waiting without an acknowledgement.
 type WaitCounters struct {
-	Ended     int // Rpl_semi_sync_master_yes_tx, which also counts an interrupted wait
-	Acks      int // Rpl_semi_sync_master_get_ack
-	Fallbacks int // Rpl_semi_sync_master_no_times and Rpl_semi_sync_master_no_tx
-	Kills     int // Com_kill
+	// Fallbacks are Rpl_semi_sync_master_no_times and Rpl_semi_sync_master_no_tx. The second counts
+	// a wait that KILL has ended.
+	Fallbacks int
+	// Ended is Rpl_semi_sync_master_yes_tx, in which older releases count that wait.
+	Ended int
+	// Acks is Rpl_semi_sync_master_get_ack. IsQuiet is true if the reading before had the same value.
+	Acks    int
+	IsQuiet bool
 }
 
 // WaitsWithoutLimit reports whether every commit waits for the acknowledgements without a time
