@@ -18,15 +18,17 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
 
-// options are the command line. Each flag is a variable of the Makefile.
+// options are the command line.
 type options struct {
 	suite                  string
 	only, packages, filter string
 	seed                   uint64
+	times                  string
 }
 
 func main() {
@@ -35,6 +37,7 @@ func main() {
 	flag.StringVar(&o.packages, "pkg", "", "run the tests of these packages instead of the stages")
 	flag.StringVar(&o.filter, "run", "", "run only the tests that match this regular expression")
 	flag.Uint64Var(&o.seed, "seed", 0, "the seed of all random choices; by default 1, and random in the long tests")
+	flag.StringVar(&o.times, "times", "", "append the result and the seconds of each stage to this `file`")
 	list := flag.Bool("list", false, "print the stages, and run nothing")
 	flag.Parse()
 	o.suite = flag.Arg(0)
@@ -114,17 +117,56 @@ func (o *options) run(stages []stage) bool {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	began := time.Now()
-	results := make([]*result, len(stages))
+	results, finish := make([]*result, len(stages)), make([]func() *result, len(stages))
+	var background sync.WaitGroup
+	defer background.Wait()
+	for i, s := range stages {
+		finish[i] = func() *result { return o.runStage(ctx, &s, os.Stdout) }
+		if s.inBackground && i > 0 {
+			finish[i] = o.startStage(ctx, &s, &background)
+		}
+	}
 	for i, s := range stages {
 		fmt.Printf("\n[%d/%d] %s: %s\n", i+1, len(stages), s.name, s.about)
 		if o.suite == longSuite {
 			fmt.Printf("  %s\n", o.commandFor(s.name))
 		}
-		results[i] = o.runStage(ctx, &s, os.Stdout)
+		turn := time.Now()
+		results[i] = finish[i]()
+		results[i].took = time.Since(turn)
 		if ctx.Err() != nil {
 			fmt.Printf("\nmake %s was interrupted.\n", o.suite)
 			return false
 		}
+		if err := o.noteTime(results[i]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
 	}
 	return o.summarize(os.Stdout, results, time.Since(began))
+}
+
+// startStage starts a stage before its turn. The returned function waits for it, and prints its
+// output.
+func (o *options) startStage(ctx context.Context, s *stage, running *sync.WaitGroup) func() *result {
+	var out strings.Builder
+	done := make(chan *result, 1)
+	running.Go(func() { done <- o.runStage(ctx, s, &out) })
+	return func() *result {
+		r := <-done
+		fmt.Print(out.String())
+		return r
+	}
+}
+
+// noteTime writes a row of the table that .ci/run prints.
+func (o *options) noteTime(r *result) error {
+	if o.times == "" {
+		return nil
+	}
+	file, err := os.OpenFile(o.times, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(file, "  %s\t%s\t%.0f\n", r.stage, r.verdict(), r.took.Seconds())
+	return errors.Join(err, file.Close())
 }

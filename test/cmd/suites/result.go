@@ -16,7 +16,8 @@ const module = "github.com/remora-ha/remora/"
 type result struct {
 	stage    string
 	programs string
-	took     time.Duration
+	// took is how long the suite waited for the stage, which may have begun in the background.
+	took time.Duration
 	// unavailable is the reason why the stage could not run; empty if it has run.
 	unavailable string
 	// err alone decides whether the stage has failed.

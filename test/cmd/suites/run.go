@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"gotest.tools/gotestsum/testjson"
 
@@ -36,8 +35,7 @@ func leanMySQL() string {
 }
 
 func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result {
-	r, began := &result{stage: s.name, tests: &testjson.Execution{}}, time.Now()
-	defer func() { r.took = time.Since(began) }()
+	r := &result{stage: s.name, tests: &testjson.Execution{}}
 	if o.filter != "" && o.only == "" && !s.takesFilter() {
 		r.unavailable = "RUN selects other tests"
 		return r
@@ -50,6 +48,10 @@ func (o *options) runStage(ctx context.Context, s *stage, out io.Writer) *result
 	env := o.environment()
 	if s.server != "" {
 		program, err := s.server.Program()
+		if err != nil && s.fallback != "" {
+			fmt.Fprintf(out, "  using %s instead: %v\n", s.fallback, err)
+			program, err = s.fallback.Program()
+		}
 		if err != nil {
 			r.unavailable = err.Error()
 			fmt.Fprintln(out, "  not run:", err)
@@ -137,6 +139,9 @@ func (o *options) goTest(ctx context.Context, s *stage, env []string, r *result,
 	}
 	if o.filter != "" {
 		args = append(args, "-run", o.filter)
+	}
+	if s.inBackground {
+		args = slices.Concat([]string{"nice", "-n", "19"}, args)
 	}
 	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		return err

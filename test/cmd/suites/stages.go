@@ -23,6 +23,11 @@ type stage struct {
 	name, about string
 	// server is the series of its database servers; empty if it starts none.
 	server lab.Version
+	// fallback is the series to use if server is not installed; empty for none.
+	fallback lab.Version
+	// inBackground is true if no test depends on real time. The stage then gets the processor time
+	// that the other stages leave.
+	inBackground bool
 	// needsProxySQL is true if the simulator cannot replace ProxySQL.
 	needsProxySQL bool
 	env           []string
@@ -44,11 +49,16 @@ const (
 	// These tests build earlier releases.
 	upgrade = "^TestUpgrade"
 
+	// These slow tests of the package proxysql start no database server, so one flavor is enough.
+	onlyProxy = "^(FuzzProxySQL|TestAShortTimeLimitIsReportedIfItCanReachTheWriter|TestASwitchoverIsAtomic|" +
+		"TestAPlanLeadsToTheRoute)$"
+
 	// rareGC trades memory for time, in the compiler and in tests that only compute.
 	rareGC = "GOGC=400"
 
 	explore = "go build -o bin/ ./cmd/remora ./test/explore/cmd/explore && bin/explore -remora bin/remora " +
 		"-known test/explore/scenarios/known-failures.txt "
+	exploreList = explore + "-reduce=false -repeatable "
 )
 
 // All packages that are not listed here belong to the stage "unit".
@@ -65,18 +75,23 @@ var (
 		"./test/hostile", "./test/applications", "./test/standin", "./test/demo"}
 	// labs are the tools that start and measure servers.
 	labs = []string{"./test/lab", "./test/bench"}
+	// longest are the slowest packages of the stage "unit". They start first, so that no stage ends
+	// with one package on one core.
+	longest = []string{"./sidecar/leader", "./raft/consensus", "./sidecar"}
 )
 
 // stagesOf returns the stages of a suite for the packages of the module; nil for an unknown suite.
 func stagesOf(suite string, packages []string, seed uint64) []stage {
-	listed := slices.Concat(adapters, fleets, answers, waits, simulation, model, integrations, labs)
-	unit := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(listed, p) })
+	listed := slices.Concat(adapters, fleets, answers, waits, simulation, model, integrations, labs, longest)
+	others := slices.DeleteFunc(slices.Clone(packages), func(p string) bool { return slices.Contains(listed, p) })
+	unit := slices.Concat(longest, others)
 	switch suite {
 	case quickSuite:
 		return []stage{
 			{name: "unit", about: "decisions, Raft, the sidecar in virtual time, the API and the CLI",
 				env: []string{rareGC}, packages: unit, flags: "-p 3 -parallel 8"},
-			adapterStage("adapters", "mariadb"),
+			{name: "adapters", about: "each statement that Remora sends to a server or a proxy", server: "mariadb",
+				packages: adapters, flags: "-p 2 -parallel 4"},
 			mainJobStage("main-job", "mariadb"),
 		}
 	case allSuite:
@@ -85,11 +100,6 @@ func stagesOf(suite string, packages []string, seed uint64) []stage {
 		return slices.Concat(longStages(unit, seed), longStagesOn("mariadb", seed), longStagesOn("mysql", seed))
 	}
 	return nil
-}
-
-func adapterStage(name string, server lab.Version) stage {
-	return stage{name: name, about: "each statement that Remora sends to a server or a proxy", server: server,
-		packages: adapters, flags: "-p 2 -parallel 4"}
 }
 
 // versionStage leaves out the adapter of ProxySQL, which does not depend on a server's version.
@@ -134,24 +144,28 @@ func repeatableStages(unit []string) []stage {
 		{name: "fleets-mariadb", about: "the other tests of whole fleets", server: "mariadb",
 			packages: fleets, flags: "-parallel 2 -skip " + mainJob},
 		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
-			command: explore + "-reduce=false -repeatable -jobs 3 test/explore/scenarios/ci.txt"},
+			command: exploreList + "-jobs 4 test/explore/scenarios/ci.txt"},
 		answersStage("answers", "mariadb", "24", "-parallel 3 -skip OnlyRead"),
-		adapterStage("adapters-mysql", "mysql"),
-		{name: "fleets-mysql", about: "the tests of whole fleets that depend on the flavor", server: "mysql",
-			packages: slices.Concat(fleets, labs), flags: "-p 1 -parallel 2"},
+		{name: "adapters-mysql", about: "the adapters and the test tools on the newest MySQL", server: "mysql",
+			packages: slices.Concat(adapters, labs), flags: "-p 2 -parallel 4 -skip " + onlyProxy},
+		mainJobStage("main-job-mysql", "mysql"),
 		versionStage("adapters-8.4", "mysql-8.4"),
-		mainJobStage("main-job-8.4", "mysql-8.4"),
+		{name: "fleets-8.4", about: "the tests of whole fleets that ask for MySQL", server: "mysql-8.4", fallback: "mysql",
+			packages: fleets, flags: "-parallel 2"},
+		{name: "scenarios-8.4", about: "the scenario files of ci-mysql.txt", server: "mysql-8.4", fallback: "mysql",
+			command: exploreList + "-jobs 2 test/explore/scenarios/ci-mysql.txt"},
 		versionStage("adapters-11.8", "mariadb-11.8"),
 		mainJobStage("main-job-11.8", "mariadb-11.8"),
 		{name: "simulation", about: "whole fleets in virtual time with fixed seeds, and the small models",
-			env: []string{rareGC}, packages: slices.Concat(simulation, model)},
+			inBackground: true, env: []string{rareGC}, packages: slices.Concat(simulation, model), flags: "-timeout=2h"},
 	}
 }
 
 // isSequential reports whether a package of the stage "unit" starts no goroutines in the product.
 func isSequential(pkg string) bool {
-	return slices.ContainsFunc([]string{"./failover", "./raft/ledger", "./doctor", "./test/", "./tools/", "./packaging/"},
-		func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
+	prefixes := []string{"./failover", "./raft/ledger", "./doctor", "./mysql/sqltext", "./mysql/accounts", "./cli/setup",
+		"./cli/importer", "./test/", "./tools/", "./packaging/"}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(pkg, prefix) })
 }
 
 func longStages(unit []string, seed uint64) []stage {
