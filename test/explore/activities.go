@@ -72,11 +72,11 @@ func openSession(ctx context.Context, _ *run, c call) (undo, error) {
 }
 
 func replicate(ctx context.Context, r *run, c call) (undo, error) {
-	sources := r.resolve(c.text)
-	if len(sources) != 1 || sources[0].kind != server {
-		return nil, fmt.Errorf("%q is not one server", c.text)
+	source, err := r.oneServer(c.text)
+	if err != nil {
+		return nil, err
 	}
-	return nil, c.db.Follow(ctx, sources[0].db, 0)
+	return nil, c.db.Follow(ctx, source.db, 0)
 }
 
 // runInBackground does not wait for its statements, which may hang behind a lock.

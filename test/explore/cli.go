@@ -45,9 +45,9 @@ type status struct {
 }
 
 type instance struct {
-	Addr, IO, SQL string
-	Reads         bool `json:"serves_reads"`
-	server        int  // its number; -1: unknown
+	Addr, Reach, IO, SQL string
+	Reads                bool `json:"serves_reads"`
+	server               int  // its number; -1: unknown
 }
 
 type finding struct {

@@ -262,21 +262,29 @@ func (r *run) guardLastCopies(ctx context.Context, args []string) (check func())
 		if err != nil {
 			return // the server that cannot be read may have a copy
 		}
-		var saved bytes.Buffer
-		for node := range r.sidecars {
-			cat := exec.CommandContext(ctx, "find", r.dataDir(node)+"/rescued", "-type", "f", "-exec", "cat", "{}", "+")
-			cat.Stdout = &saved
-			_ = r.lab.Run(nil, cat) // it fails if this node has saved nothing
-		}
-		destroyed := slices.DeleteFunc(before.without(after), func(token int64) bool {
-			return bytes.Contains(saved.Bytes(), strconv.AppendInt(nil, token, 10))
-		})
+		saved := r.savedTransactions(ctx)
+		destroyed := slices.DeleteFunc(before.without(after), func(token int64) bool { return hasToken(saved, token) })
 		if len(destroyed) > 0 {
 			r.report(Violation{Check: Durability, Rule: "last copy destroyed", Detail: fmt.Sprintf(
 				"after the command %q, %d rows are on no server and in no saved file", strings.Join(args, " "),
 				len(destroyed))})
 		}
 	}
+}
+
+// savedTransactions returns the text of the SQL files that all nodes have saved.
+func (r *run) savedTransactions(ctx context.Context) []byte {
+	var saved bytes.Buffer
+	for node := range r.sidecars {
+		cat := exec.CommandContext(ctx, "find", r.dataDir(node)+"/rescued", "-type", "f", "-exec", "cat", "{}", "+")
+		cat.Stdout = &saved
+		_ = r.lab.Run(nil, cat) // it fails if this node has saved nothing
+	}
+	return saved.Bytes()
+}
+
+func hasToken(sql []byte, token int64) bool {
+	return bytes.Contains(sql, strconv.AppendInt(nil, token, 10))
 }
 
 // hasRemedyFor reports whether a finding tells the operator what to do about a server.

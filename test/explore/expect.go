@@ -95,11 +95,72 @@ func expectPrimary(ctx context.Context, r *run, c call) (undo, error) {
 	})
 }
 
+// replicates reports whether SHOW REPLICA STATUS has both threads running.
+func replicates(ctx context.Context, c *component) bool {
+	replica, err := c.db.Replica(ctx)
+	return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes"
+}
+
+func isHealthyReplica(ctx context.Context, s status, c *component) bool {
+	return replicates(ctx, c) && s.leader != "" &&
+		!slices.ContainsFunc(s.Findings, func(f finding) bool { return f.server == c.index })
+}
+
 func expectReplica(ctx context.Context, r *run, c call) (undo, error) {
-	return r.eventually(ctx, c.Name+" to replicate", func(s status) bool {
-		replica, err := c.db.Replica(ctx)
-		return err == nil && replica != nil && replica.IO == "Yes" && replica.SQL == "Yes" && s.leader != "" &&
-			!slices.ContainsFunc(s.Findings, func(f finding) bool { return r.serverAt(f.Server) == c.component })
+	return r.eventually(ctx, c.Name+" to replicate", func(s status) bool { return isHealthyReplica(ctx, s, c.component) })
+}
+
+// expectRejoin repeats the advised command, because Remora refuses it while it saves transactions.
+func expectRejoin(ctx context.Context, r *run, c call) (undo, error) {
+	return r.eventually(ctx, c.Name+" to rejoin", func(s status) bool {
+		return !r.followFindings(ctx, s) && isHealthyReplica(ctx, s, c.component)
+	})
+}
+
+// expectUnrouted reads runtime_mysql_servers of each proxy while the next steps run.
+func expectUnrouted(ctx context.Context, r *run, c call) (undo, error) {
+	old, err := r.oneServer(c.text)
+	if err != nil {
+		return nil, err
+	}
+	watching, cancel := context.WithCancel(ctx)
+	r.background.Go(func() {
+		defer cancel()
+		for sleep(watching, 200*time.Millisecond) && !replicates(watching, old) {
+		}
+	})
+	writers := fmt.Sprintf("SELECT COUNT(*) FROM runtime_mysql_servers WHERE hostgroup_id=10 AND port=%d "+
+		"AND status IN ('ONLINE', 'SHUNNED')", old.db.Port)
+	for _, p := range r.proxies {
+		r.background.Go(func() {
+			var rows int
+			var err error
+			for rows == 0 && err == nil && sleep(watching, 10*time.Millisecond) {
+				err = p.Admin().QueryRowContext(watching, writers).Scan(&rows)
+			}
+			if rows > 0 || watching.Err() == nil {
+				r.report(Violation{Expectation, "expect-unrouted " + c.text,
+					fmt.Sprintf("%s has %s as a writer in %d rows (error: %v)", p.Name, old.Name, rows, err)})
+			}
+		})
+	}
+	return nil, nil
+}
+
+func expectSaved(ctx context.Context, r *run, _ call) (undo, error) {
+	return nil, r.await(ctx, "a saved write", func() (bool, string) {
+		saved := r.savedTransactions(ctx)
+		rows, err := readRows(ctx, r.primary())
+		return err == nil && slices.ContainsFunc(r.history().operations, func(o operation) bool {
+			return o.kind == write && !rows[o.token] && hasToken(saved, o.token)
+		}), fmt.Sprintf("%d bytes are saved (error: %v)", len(saved), err)
+	})
+}
+
+func expectHealthy(ctx context.Context, r *run, _ call) (undo, error) {
+	return r.eventually(ctx, "a healthy cluster", func(s status) bool {
+		areUp := !slices.ContainsFunc(s.Servers, func(i instance) bool { return i.Reach != "up" })
+		return s.leader != "" && len(s.Servers) == len(r.servers) && areUp && len(s.Findings) == 0
 	})
 }
 

@@ -304,6 +304,15 @@ func (r *run) resolve(target string) (list []*component) {
 	return list
 }
 
+// oneServer resolves the text of a step that names a server.
+func (r *run) oneServer(name string) (*component, error) {
+	list := r.resolve(name)
+	if len(list) != 1 || list[0].kind != server {
+		return nil, fmt.Errorf("%q is not one server", name)
+	}
+	return list[0], nil
+}
+
 // perform runs a step for one target of a group.
 func (r *run) perform(ctx context.Context, step Step, c *component, group ...*component) error {
 	a, name := actions[step.Action], step.String()

@@ -73,8 +73,10 @@ func TestTheScenarioFilesAreValid(t *testing.T) {
 	lab.Must(t, err)
 	known, err := ParseKnownFailures(string(text))
 	lab.Must(t, err)
-	_, err = LoadAll("scenarios/ci.txt")
-	lab.Must(t, err)
+	for _, list := range []string{"scenarios/ci.txt", "scenarios/ci-mysql.txt"} {
+		_, err = LoadAll(list)
+		lab.Must(t, err)
+	}
 	files, err := LoadAll("scenarios")
 	lab.Must(t, err)
 	for _, s := range files {

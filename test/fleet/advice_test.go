@@ -176,6 +176,7 @@ func (p patient) isWell() {
 
 // Following the advice in the documentation or in a message of Remora must leave the fleet healthy.
 func TestAdviceKeepsTheFleetWell(t *testing.T) {
+	alsoOnMySQL(t)
 	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3}, StandIn: true})
 	follow := func(name, place string, statements func(values []string) []string, how trial) {
 		t.Run(name, func(t *testing.T) {

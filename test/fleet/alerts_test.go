@@ -125,13 +125,12 @@ func (p *alerts) fires(t *testing.T, ctx context.Context, name string, want bool
 // Each alert of the examples fires when its cause is produced, and ends with it.
 func TestEveryAlertFiresForItsCause(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
 	receiver := &webhook{}
 	server := httptest.NewServer(receiver)
 	defer server.Close()
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{Logf: t.Logf}), fleet.Options{
 		Policy: "anti_flap: 0s\nrepair: {stopped: leave}\nhooks:\n  before_failover:\n    - {command: 'true'}",
 		Config: "webhooks:\n  - {name: test, url: " + server.URL + "}\n"})
 	must(t, err)

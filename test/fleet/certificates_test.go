@@ -115,7 +115,6 @@ func speaks(t *testing.T, ctx context.Context, f *fleet.Fleet, i int, files acce
 // node is cut off until its files are corrected.
 func TestTheAuthorityIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, measured, lab.LoadOptions{Writers: 6, Pace: 10 * time.Millisecond})
 	old, current := newAuthority(t, "old"), newAuthority(t, "current")
 	dir := f.Lab.Dir()

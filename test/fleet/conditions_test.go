@@ -51,9 +51,10 @@ type breach struct {
 // TestEachConditionIsKeptOrChecked walks the table of conditions.
 func TestEachConditionIsKeptOrChecked(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 12*time.Minute)
 	t.Cleanup(cancel)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Nodes: 1, Observe: true,
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{Logf: t.Logf}), fleet.Options{Nodes: 1, Observe: true,
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}},
 		Policy:   "exceptions: [{condition: table_engine, name: lab.cache}]"})
 	must(t, err)

@@ -22,7 +22,6 @@ import (
 // files of the example.
 func TestTheLeaderDiesWithItsAgentAndThePrimary(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	rounds := 1
 	if suite.IsLong() {

@@ -15,6 +15,7 @@ import (
 // is stopped at first. On MySQL, the primary waits for two acknowledgements.
 func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	isMySQL := lab.DefaultFlavor() == lab.MySQL
 	opts := fleet.Options{UsesDefaults: true, Nodes: 1,
 		Prepare: func(ctx context.Context, db *lab.Topology) error { return db.Servers[2].Exec(ctx, "STOP REPLICA") },

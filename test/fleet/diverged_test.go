@@ -42,6 +42,7 @@ var savedIn = regexp.MustCompile(`saved in (\S+) on node`)
 
 func TestADivergedPrimaryIsSavedAndTakenBack(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
 		lab.LoadOptions{Writers: 1, Pace: 10 * time.Millisecond})
 	load.Stop()
@@ -132,6 +133,7 @@ func rejoinByDiscard(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab
 // the server has no data, and completes the rejoin.
 func TestADivergedPrimaryIsClonedAnew(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	if lab.DefaultFlavor() != lab.MySQL {
 		t.Skip("MariaDB has no CLONE")
 	}
@@ -179,6 +181,21 @@ func restartAfterClones(ctx context.Context, s *lab.Server) {
 		}
 		if err := s.Start(ctx); err != nil {
 			return // the lab is closed, or the test notices a server that is missing
+		}
+	}
+}
+
+// startWhenMoved starts stopped receivers as a person does, after Remora has given them a new
+// source.
+func startWhenMoved(t *testing.T, ctx context.Context, replicas []*lab.Server, old *lab.Server) {
+	t.Helper()
+	for _, s := range replicas {
+		eventually(t, ctx, "a new source for "+s.Name, func() (bool, string) {
+			r, err := s.Replica(ctx)
+			return err == nil && (r == nil || r.SourcePort != old.Port), fmt.Sprint(r, err)
+		})
+		if r, _ := s.Replica(ctx); r != nil {
+			must(t, s.StartReceiver(ctx))
 		}
 	}
 }

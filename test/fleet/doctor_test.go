@@ -23,10 +23,9 @@ var labSettings = []string{"replica_start", "proxy_hold_time", "proxy_pools"}
 // it misconfigures a server and a proxy, which --fix repairs.
 func TestAFleetIsWell(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}),
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{Logf: t.Logf}),
 		fleet.Options{Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}})
 	must(t, err)
 	var r diagnostics.Report

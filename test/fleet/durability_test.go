@@ -32,7 +32,6 @@ func promotion(t *testing.T, r model.Recovery) model.Step {
 // if the primary's semi-sync timeout can expire.
 func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	for _, c := range []struct {
 		name, policy string
 		left         bool // the proxy was left behind
@@ -74,6 +73,7 @@ func TestASidecarThatIsNotHeardDoesNotHoldUpAFailover(t *testing.T) {
 // when another one was promoted. The sidecar's proxy sends it writes all the while.
 func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, all := start(t, measured, lab.LoadOptions{})
 	all.Stop()
 	i := follower(t, ctx, f)
@@ -122,6 +122,7 @@ func TestAProxyThatWasLeftBehindCommitsNothing(t *testing.T) {
 // after the promotion. While the sidecars are frozen, it acknowledges a write of the old primary.
 func TestAPromotionIsUndoneIfAReplicaReturnsToTheOldPrimary(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	suite.Long(t, "it must freeze the sidecars between two steps")
 	t.Run("it stays up", func(t *testing.T) { returnToTheOldPrimary(t, false) })
 	t.Run("it crashes again", func(t *testing.T) { returnToTheOldPrimary(t, true) })
@@ -191,48 +192,12 @@ func returnToTheOldPrimary(t *testing.T, crashesAgain bool) {
 	nothingLost(t, ctx, f, load)
 }
 
-// TestABlockedPrimaryIsLetGoAndHeldAgain: the replicas stop receiving, so commits block. The policy
-// releases them after a second, and requires acknowledgements again when a replica returns.
-func TestABlockedPrimaryIsLetGoAndHeldAgain(t *testing.T) {
-	t.Parallel()
-	ctx, f, load := start(t, fleet.Options{Topology: measured.Topology,
-		Policy: "semi_sync: {blocked: degrade, degrade_after: 1s}"},
-		lab.LoadOptions{Writers: 4, Pace: 10 * time.Millisecond})
-	primary, err := f.Primary(ctx)
-	must(t, err)
-	side := "master"
-	if primary.Flavor() == lab.MySQL {
-		side = "source"
-	}
-	semiSync := func(want string) {
-		eventually(t, ctx, "semi-sync to be "+want, func() (bool, string) {
-			row, err := primary.Row(ctx,
-				fmt.Sprintf("SELECT @@rpl_semi_sync_%s_enabled AS enabled, @@rpl_semi_sync_%s_timeout AS timeout", side, side))
-			return err == nil && row["enabled"] == want, fmt.Sprint(row, err)
-		})
-	}
-	semiSync("1")
-	others, err := replicas(ctx, f)
-	must(t, err)
-	began := time.Now()
-	must(t, each(ctx, others, (*lab.Server).StopReceiver))
-	found(t, ctx, f, "PrimarySemiSyncBlocked", primary.Addr)
-	semiSync("0")
-	back, err := load.AwaitWrites(ctx, time.Now())
-	must(t, err)
-	t.Logf("writes go on %s after the replicas stopped", back.Sub(began).Round(time.Millisecond))
-	found(t, ctx, f, "PolicyMismatch", primary.Addr)
-	must(t, each(ctx, others, (*lab.Server).StartReceiver))
-	semiSync("1")
-	must(t, f.Converged(ctx))
-	nothingLost(t, ctx, f, load)
-}
-
 // TestWhoDisconnectsAcknowledgesNothing: clients give up while commits stand still, one
 // after the other. MariaDB commits in groups, and ends the wait of a whole group with
 // the session that waits for it.
 func TestWhoDisconnectsAcknowledgesNothing(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, measured, lab.LoadOptions{})
 	load.Stop()
 	primary, err := f.Primary(ctx)

@@ -99,7 +99,6 @@ func (w *webhook) received() []event.Event {
 // The receiver fails during the failover, and the leader dies before it works again.
 func TestAWebhookGetsEveryEventOfAFailoverInOrder(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	w := &webhook{}
 	s := httptest.NewServer(w)
 	defer s.Close()

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -12,9 +13,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -42,6 +45,7 @@ var fiveServers = fleet.Options{
 // candidate.
 func TestFiveServers(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, fiveServers, lab.LoadOptions{Writers: 3, Pace: 10 * time.Millisecond})
 	nothingLost(t, ctx, f, load)
 	before := snapshot(t, ctx, f)
@@ -97,7 +101,7 @@ func TestFiveServers(t *testing.T) {
 		must(t, err)
 		stop := neverRouted(t, ctx, f, old.Addr)
 		must(t, old.Start(ctx))
-		keptOut(t, ctx, f, old, lastOf(t, ctx, old, only, 0))
+		keptOut(t, ctx, f, old, lastOf(t, ctx, old, only))
 		stop()
 		nothingLost(t, ctx, f, load)
 		if diff := cmp.Diff(before.Policy, snapshot(t, ctx, f).Policy); diff != "" {
@@ -148,4 +152,54 @@ func snapshot(t *testing.T, ctx context.Context, f *fleet.Fleet) (c model.Input)
 		return out.code == 0 && json.Unmarshal([]byte(out.stdout), &c) == nil, out.stderr
 	})
 	return c
+}
+
+// keptOut checks that an old primary is read-only, that it is not rejoined, and that its extra
+// transaction is listed.
+func keptOut(t *testing.T, ctx context.Context, f *fleet.Fleet, old *lab.Server, alone gtid.Set) {
+	t.Helper()
+	sentence := found(t, ctx, f, "OldPrimaryDiverged", old.Addr).Message
+	_, rest, _ := strings.Cut(sentence, "does not have: ")
+	text, _, _ := strings.Cut(rest, ";")
+	extra, err := gtid.Parse(text)
+	if err != nil || !extra.Contains(alone) {
+		t.Errorf("%s is not listed (%v): %s", alone, err, sentence)
+	}
+	eventually(t, ctx, old.Name+" is closed", func() (bool, string) {
+		closed, err := old.Closed(ctx)
+		return closed, fmt.Sprint(err)
+	})
+	// No step is left for it, and the earlier steps did not make it a replica.
+	c := snapshot(t, ctx, f)
+	for _, step := range repair.Repairs(assess.Of(&c)) {
+		if step.Kind != model.SetReadOnly && step.Kind != model.SaveErrant { // the snapshot may be older than that
+			t.Errorf("it is not left alone: %s, for %s", step, step.Reason)
+		}
+	}
+	replica, err := old.Replica(ctx)
+	must(t, err)
+	if replica != nil {
+		t.Errorf("%s was made a replica of port %d", old.Name, replica.SourcePort)
+	}
+}
+
+// lastOf is the last transaction that a server wrote, of its position ("0-1-23", or
+// "uuid:1-23,other-uuid:1-5").
+func lastOf(t *testing.T, ctx context.Context, s *lab.Server, position string) gtid.Set {
+	t.Helper()
+	if s.Flavor() == lab.MariaDB {
+		last := strings.LastIndex(position, "-") + 1
+		return gtid.MustParse(fmt.Sprintf("%s(%s)", position[:last], position[last:]))
+	}
+	row, err := s.Row(ctx, "SELECT @@server_uuid AS own")
+	must(t, err)
+	for entry := range strings.SplitSeq(position, ",") {
+		if entry = strings.TrimSpace(entry); strings.HasPrefix(entry, row["own"]) {
+			last, err := strconv.Atoi(entry[strings.LastIndexAny(entry, ":-")+1:])
+			must(t, err)
+			return gtid.MustParse(fmt.Sprintf("%s:%d", row["own"], last))
+		}
+	}
+	t.Fatalf("%s wrote none of %s", s.Name, position)
+	return gtid.Set{}
 }

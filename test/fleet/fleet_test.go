@@ -16,7 +16,7 @@ func start(t *testing.T, opts fleet.Options, load lab.LoadOptions) (context.Cont
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	// On a crowded machine replicas lag by seconds, and a switchover to one would be refused
 	// or rolled back, as it should.
 	opts.Policy = "switchover: {max_lag: 1m}\n" + opts.Policy
@@ -74,6 +74,7 @@ func nothingLost(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Lo
 // lost write, the rejoin of the old primary, and a failover after the death of the leader.
 func TestTheMainJob(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true}}, Policy: "anti_flap: 0s"},
 		forSwitchover(lab.LoadOptions{Writers: 6, Pace: 5 * time.Millisecond}))

@@ -18,7 +18,6 @@ import (
 // resumes it after its successor has published the result. Its pending writes must have no effect.
 func TestADeposedLeaderCannotOverwrite(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	opts := measured
 	opts.HAProxy = true

@@ -13,7 +13,6 @@ import (
 // HAProxy.
 func TestHAProxyFollowsAFailover(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	lab.ConsulForTest(t)
 	ctx, f, _ := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, Appliers: 4}},

@@ -25,13 +25,23 @@ func must(t *testing.T, err error) {
 	lab.Must(t, err)
 }
 
-// oneFlavorIsEnough marks a test whose subject does not depend on the kind of server. Only the
-// nightly tests run it on MySQL too.
-func oneFlavorIsEnough(t *testing.T) {
+// mySQLTests has the names of the tests that have called alsoOnMySQL.
+var mySQLTests sync.Map
+
+// alsoOnMySQL marks a test that has a branch by flavor, or whose subject differs on MySQL: clones,
+// reverts, shutdowns, GTID sets, logins, semi-sync or sites.
+func alsoOnMySQL(t *testing.T) { mySQLTests.Store(t.Name(), true) }
+
+// newLab starts the lab of a test. On MySQL, it skips a test that has not asked for that, except in
+// the nightly run.
+func newLab(t *testing.T, opts lab.Options) *lab.Lab {
 	t.Helper()
-	if lab.DefaultFlavor() != lab.MariaDB && !suite.IsNightly() {
-		t.Skip("it runs on MariaDB")
+	test, _, _ := strings.Cut(t.Name(), "/")
+	_, hasAsked := mySQLTests.Load(test)
+	if lab.DefaultFlavor() == lab.MySQL && !hasAsked && !suite.IsNightly() {
+		t.Skip("it runs on MariaDB, because it does not call alsoOnMySQL")
 	}
+	return lab.ForTest(t, opts)
 }
 
 // needsRealProxySQL skips a test of something that the simulator lacks, such as the monitor.
@@ -248,4 +258,14 @@ func (o output) want(t *testing.T, code int, words ...string) {
 // mentions reports whether an output contains a text, which may be wrapped there.
 func mentions(out, text string) bool {
 	return strings.Contains(out, text) || strings.Contains(strings.Join(strings.Fields(out), " "), text)
+}
+
+// each does something to several servers.
+func each(ctx context.Context, servers []*lab.Server, do func(*lab.Server, context.Context) error) error {
+	for _, s := range servers {
+		if err := do(s, ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -20,7 +20,6 @@ import (
 // and the hooks of a switchover and a failover receive the details.
 func TestHooksOnRealProcesses(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	dir := t.TempDir()
 	file := func(name string) string { return filepath.Join(dir, name) }
 	writes := func(name string) string {

@@ -134,7 +134,6 @@ func startZooKeeper(t *testing.T, ctx context.Context, l *lab.Lab) (*lab.Process
 // With REMORA_ZOOKEEPER, this test also checks the znodes. The long tests set it.
 func TestAClusterWithoutProxySQLFailsOver(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Observe: true}, lab.LoadOptions{Writers: 1, Pace: time.Second})
 	load.Stop()
 	settings := map[string]any{"MySQLTopologyUser": lab.RemoraUser.Name, "RecoverMasterClusterFilters": []string{"*"}}

@@ -67,10 +67,11 @@ func options(page string) (args []string) {
 // A reader who follows docs/start/empty-servers.md from empty servers can finally write through
 // ProxySQL, and the doctor finds nothing.
 func TestTheInstallationPage(t *testing.T) {
+	alsoOnMySQL(t)
 	suite.Long(t, "it follows the page with the default timeouts")
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
-	l := lab.ForTest(t, lab.Options{})
+	l := newLab(t, lab.Options{})
 	page, accounts := pages(t)["empty-servers.md"], pages(t)["privileges.md"]
 
 	servers := map[string]*lab.Server{} // by the address on the page

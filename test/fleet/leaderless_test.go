@@ -27,7 +27,7 @@ func startGuarded(t *testing.T, semiSync bool, limit time.Duration) (context.Con
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	t.Cleanup(cancel)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Hosts: true,
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{}), fleet.Options{Hosts: true,
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: semiSync, SemiSyncTimeout: 60 * 24 * time.Hour}}})
 	must(t, err)
 	t.Logf("lab: proxies: %s", f.ProxyKind())
@@ -136,6 +136,7 @@ func fleetFaults(t *testing.T, ctx context.Context, f guarded) []fleetFault {
 // The proxy of node1 goes on writing to the old primary while the others replace it.
 func TestASilentProxyNeverGivesTwoWriters(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	for _, c := range []struct {
 		name                        string
 		semiSync, seesAll, onlyLong bool
@@ -208,6 +209,7 @@ func (f guarded) checkOneWriter(t *testing.T, ctx context.Context, cut time.Time
 // All sidecars are down when the primary dies. An operator follows docs/on-call/by-hand.md.
 func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, fleet.Options{}, lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond})
 	_, err := f.StartWatchdogs(ctx)
 	must(t, err)
@@ -265,7 +267,6 @@ func TestAnOperatorFailsOverWithoutTheFleet(t *testing.T) {
 
 func TestAFleetWithoutItsDataStartsAboveTheEpochsOfItsProxies(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{}, forSwitchover(lab.LoadOptions{Writers: 3, Pace: 50 * time.Millisecond}))
 	for range 3 { // a new ledger begins at about epoch 12
 		_, err := f.Switchover(ctx, load, 0, "")
@@ -287,7 +288,6 @@ func TestAFleetWithoutItsDataStartsAboveTheEpochsOfItsProxies(t *testing.T) {
 // These typing errors pass the validation.
 func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1, Config: "api: {hosts: []}\n"}, lab.LoadOptions{Writers: 1,
 		Pace: time.Second})
 	node := f.Sidecars[0]
@@ -307,24 +307,4 @@ func TestASidecarThatCannotStartUsesItsLastConfiguration(t *testing.T) {
 	}
 	must(t, errors.Join(node.Kill(), editConfig(node, "REMORA_MYSQL_PASSWORD", "REMORA_MYSQL_PASSWROD")))
 	remora(t, ctx, f, "", "status", "--without-leader").want(t, 0, "using the last valid configuration")
-}
-
-func TestTheFleetReturnsDuringAFailoverByHand(t *testing.T) {
-	t.Parallel()
-	oneFlavorIsEnough(t)
-	ctx, f, load := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
-	old, chosen, other := f.DB.Servers[0], f.DB.Servers[2], f.DB.Servers[1]
-	load.Stop()
-	must(t, errors.Join(f.Sidecars[0].Kill(), f.DB.CaughtUp(ctx), old.Kill(), chosen.StopReplication(ctx),
-		chosen.Exec(ctx, "RESET REPLICA ALL"), chosen.SetWritable(ctx, true), other.StopReplication(ctx),
-		other.Replicate(ctx, chosen, 0), f.Sidecars[0].Start(ctx)))
-	eventually(t, ctx, "the advice", func() (bool, string) {
-		c, _ := state(ctx, f)
-		return strings.Contains(c.Writes.String(), "If you have promoted "+chosen.Addr), c.Writes.String()
-	})
-	remora(t, ctx, f, "", "proxy", "open", "main", "--yes", "--primary", chosen.Addr).want(t, 0)
-	eventually(t, ctx, "the fleet to keep that primary", func() (bool, string) {
-		c, _ := state(ctx, f)
-		return string(c.Primary) == chosen.Addr && c.Writes.Possible == model.WritesPossible, c.Message
-	})
 }

@@ -22,8 +22,9 @@ import (
 // speaks German stops at a row, and a hook prints its password.
 func TestNothingLeaksByDefault(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	const secret = "hunter2"
-	ctx, l := t.Context(), lab.ForTest(t, lab.Options{Logf: t.Logf})
+	ctx, l := t.Context(), newLab(t, lab.Options{Logf: t.Logf})
 	var delivered sync.Map
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)

@@ -97,7 +97,7 @@ func verify(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.Load) l
 
 func startLong(t *testing.T, opts fleet.Options, writers int) (context.Context, *fleet.Fleet, *lab.Load) {
 	t.Helper()
-	l := lab.ForTest(t, lab.Options{})
+	l := newLab(t, lab.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Minute)
 	t.Cleanup(cancel)
 	opts.StandIn = os.Getenv("REMORA_STANDIN") != ""

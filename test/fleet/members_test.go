@@ -171,7 +171,7 @@ func changeEverything(t *testing.T, limit time.Duration, disturb func(c *changin
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
 	semiSync := lab.ServerOptions{SemiSync: true}
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Nodes: 1, Policy: "anti_flap: 0s",
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{}), fleet.Options{Nodes: 1, Policy: "anti_flap: 0s",
 		Topology: lab.Spec{Server: semiSync}})
 	must(t, err)
 	c, began := &changing{Fleet: f, t: t, ctx: ctx, dice: rand.New(rand.NewPCG(suite.Seed(), 0))}, time.Now()
@@ -273,12 +273,12 @@ func (c *changing) verify(began time.Time) {
 
 func TestMembersClustersAndPasswordsChangeUnderLoad(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	changeEverything(t, 8*time.Minute, nil)
 }
 
 func TestNothingIsLostIfThePrimaryOrTheLeaderDiesDuringAChange(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	suite.Long(t, "its faults come at random moments")
 	t.Run("primary", func(t *testing.T) {
 		changeEverything(t, 4*time.Minute, func(c *changing) func() {
@@ -314,10 +314,9 @@ func TestNothingIsLostIfThePrimaryOrTheLeaderDiesDuringAChange(t *testing.T) {
 // gardener/etcd-druid #368. The copy is hashicorp/consul #3418.
 func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{})
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{}), fleet.Options{})
 	must(t, err)
 	on := func(node int, line string, code int, words ...string) {
 		t.Helper()
@@ -446,7 +445,6 @@ func TestPublicIncidentsWithMembersAndTheRecoveryOfAFleet(t *testing.T) {
 
 func TestAgents(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Policy: "anti_flap: 0s"},
 		forSwitchover(lab.LoadOptions{Writers: 3, Pace: 20 * time.Millisecond}))
 	first, err := f.AddAgent(ctx, "web-1")

@@ -44,6 +44,7 @@ func everyServerHasEveryRow(t *testing.T, ctx context.Context, f *fleet.Fleet, l
 
 func TestAnOperatorMovesStopsAndDetachesReplicas(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	told := filepath.Join(t.TempDir(), "hooks")
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Servers: 4, Server: lab.ServerOptions{SemiSync: true}},

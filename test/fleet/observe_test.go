@@ -20,13 +20,14 @@ import (
 // cluster over without an error of a client.
 func TestAnObservedClusterIsNotChangedUntilItIsTakenOver(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	var lasts time.Duration // one round
 	if suite.IsLong() {
 		lasts = suite.Size(time.Minute, 10*time.Minute)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), lasts+8*time.Minute)
 	t.Cleanup(cancel)
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	f, err := fleet.Start(ctx, l, fleet.Options{Observe: true, HAProxy: true, Prepare: logStatements})
 	must(t, err)
 	primary, before := f.DB.Primary(), configurations(t, ctx, f)

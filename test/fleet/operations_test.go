@@ -43,7 +43,7 @@ func newWorkshop(t *testing.T, version, upgrade lab.Version, policy ...string) *
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	t.Cleanup(cancel)
-	l, w := lab.ForTest(t, lab.Options{}), &workshop{t: t, ctx: ctx, during: func(*lab.Server) error { return nil }}
+	l, w := newLab(t, lab.Options{}), &workshop{t: t, ctx: ctx, during: func(*lab.Server) error { return nil }}
 	w.service, err = l.Service(ctx, "servers", func(ctx context.Context, args []string) error {
 		return w.serve(ctx, args[0], args[1], newer)
 	})
@@ -186,7 +186,6 @@ func defaultVersion() lab.Version { return lab.Version(lab.DefaultFlavor()) }
 
 func TestARollingUpgrade(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	from, to, series := lab.Version("mariadb"), lab.Version("mariadb-11.8"), "11.8"
 	if lab.DefaultFlavor() == lab.MySQL {
 		from, to, series = "mysql-8.0", "mysql-8.4", "8.4"
@@ -210,7 +209,6 @@ func TestARollingUpgrade(t *testing.T) {
 
 func TestARollingRestartThroughItsTroubles(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	db := w.DB.Servers
 	defer w.read()()
@@ -304,6 +302,7 @@ func (w *workshop) addCommand(s *lab.Server, more ...string) []string {
 
 func TestAServerIsAdded(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	w := newWorkshop(t, defaultVersion(), defaultVersion())
 	w.fill()
 	for _, n := range []int{1, 0} { // on MariaDB, the position of a backup names only the last primary
@@ -364,6 +363,7 @@ func TestAServerIsAdded(t *testing.T) {
 
 func TestThePolicyRebuildsMembers(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	w := newWorkshop(t, defaultVersion(), defaultVersion(), "rejoin: clone")
 	w.fill()
 	primary, behind, empty := w.DB.Servers[0], w.DB.Servers[1], w.DB.Servers[2]
@@ -423,6 +423,7 @@ func TestThePolicyRebuildsMembers(t *testing.T) {
 // TestFaultsDuringAnAddition runs with REMORA_LONG=1.
 func TestFaultsDuringAnAddition(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	suite.Long(t, "its faults race with the steps")
 	phases := []model.Phase{model.PhaseWaiting, model.PhaseCopying, model.PhaseAttaching,
 		model.PhaseCatchingUp}

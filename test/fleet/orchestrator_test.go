@@ -265,6 +265,7 @@ func unsorted(text string) string {
 
 func TestAllCommandsOfOrchestratorClient(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	needsOrchestrator(t)
 	raw, err := os.ReadFile(os.Getenv("ORCHESTRATOR_CLIENT"))
 	must(t, err)

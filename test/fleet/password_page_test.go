@@ -16,6 +16,7 @@ import (
 // Every password is changed as docs/operate/security.md says. After each change everything is
 // restarted, and a switchover works.
 func TestPasswordsAreChangedAsThePageSays(t *testing.T) {
+	alsoOnMySQL(t)
 	ctx, f := longReplay(t, fleet.Options{Topology: lab.Spec{Servers: 3, Server: lab.ServerOptions{Resumes: true}}})
 	p := patient{f, t, ctx}
 	files := passwordFiles(t, f)

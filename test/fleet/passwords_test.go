@@ -18,6 +18,7 @@ import (
 // it a seed. The doctor says that at once, and its advice works.
 func TestOnlyTheFileOfANodeAllowsAServerToGetAPassword(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: 50 * time.Millisecond})
 	c, file := &changing{Fleet: f, t: t, ctx: ctx}, filepath.Join(f.Lab.Dir(), "file")
 	must(t, f.DB.Primary().Exec(ctx, "ALTER USER repl IDENTIFIED BY 'changed-secret'"))

@@ -16,6 +16,7 @@ import (
 // failover that is refused as nobody could follow.
 func TestWithoutGTID(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, load := start(t, fleet.Options{
 		Topology: lab.Spec{Server: lab.ServerOptions{SemiSync: true, NoGTID: true}},
 		// all happens within the second that servers tell their uptime by

@@ -48,7 +48,7 @@ func TestAUsualSetupIsManagedAndReleased(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	needsRealProxySQL(t)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Hosts: true, Observe: true,
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{}), fleet.Options{Hosts: true, Observe: true,
 		PrepareProxies: usualSetup, Variables: map[string]string{"mysql-monitor_enabled": "true"}})
 	must(t, err)
 	_, err = f.StartWatchdogs(ctx)
@@ -134,7 +134,6 @@ func withoutRemora(t *testing.T, ctx context.Context, f *fleet.Fleet, load *lab.
 
 func TestAProxyIsReleasedWithoutTheFleet(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, f, load := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 2, Pace: 50 * time.Millisecond})
 	_, err := f.StartWatchdogs(ctx)
 	must(t, err)

@@ -16,6 +16,7 @@ import (
 // permanent way.
 func TestAFleetMendsItself(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	opts := measured
 	opts.Policy += "\nrepair: {stopped: start, grace: 300ms, read_only_primary: always, ring: break, backoff: 200ms}"
 	ctx, f, load := start(t, opts, lab.LoadOptions{Writers: 4, Pace: 10 * time.Millisecond})

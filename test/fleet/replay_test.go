@@ -16,18 +16,11 @@ import (
 	"github.com/remora-ha/remora/test/suite"
 )
 
-// longReplay is replay for an incident that only the long tests run.
+// longReplay starts a fleet for an incident that only the long tests run: one sidecar and two
+// servers where the options do not say otherwise.
 func longReplay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
 	t.Helper()
 	suite.Long(t, "it replays an incident on its own fleet, with the default timeouts")
-	return replay(t, opts)
-}
-
-// replay starts a fleet for an incident: one sidecar and two servers where the
-// options do not say otherwise.
-func replay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
-	t.Helper()
-	oneFlavorIsEnough(t)
 	t.Parallel()
 	if opts.Nodes == 0 {
 		opts.Nodes = 1
@@ -37,7 +30,7 @@ func replay(t *testing.T, opts fleet.Options) (context.Context, *fleet.Fleet) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), opts)
+	f, err := fleet.Start(ctx, newLab(t, lab.Options{}), opts)
 	must(t, err)
 	return ctx, f
 }

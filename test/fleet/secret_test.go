@@ -28,10 +28,9 @@ import (
 // docs/on-call/symptoms.md says, while clients write. No client notices, and no lease ends.
 func TestTheFleetChangesItsSecretUnderLoad(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	f, err := fleet.Start(ctx, l, fleet.Options{Unencrypted: true})
 	must(t, err)
 	load, err := l.Load(ctx, lab.LoadOptions{Addrs: f.ClientAddrs(), Writers: 16, Pace: 50 * time.Millisecond})

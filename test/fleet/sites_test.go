@@ -59,7 +59,7 @@ func startSites(t *testing.T) *sites {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	t.Cleanup(cancel)
-	s, l := &sites{t: t, ctx: ctx}, lab.ForTest(t, lab.Options{Logf: t.Logf})
+	s, l := &sites{t: t, ctx: ctx}, newLab(t, lab.Options{Logf: t.Logf})
 	var err error
 	s.network, err = l.SlowNetwork(ctx, 30*time.Millisecond, "east", "west")
 	must(t, err)
@@ -68,7 +68,7 @@ func startSites(t *testing.T) *sites {
 	s.east, err = fleet.Start(ctx, l, fleet.Options{Host: s.network.Hosts[0], Policy: policy,
 		Topology: lab.Spec{Server: server}})
 	must(t, err)
-	s.west, err = fleet.Start(ctx, lab.ForTest(t, lab.Options{Logf: t.Logf}), fleet.Options{Host: s.network.Hosts[1],
+	s.west, err = fleet.Start(ctx, newLab(t, lab.Options{Logf: t.Logf}), fleet.Options{Host: s.network.Hosts[1],
 		Policy: policy, Topology: standbyServers(server), HasNoPrimary: true})
 	must(t, err)
 	s.pair(s.east, s.west)
@@ -246,6 +246,7 @@ func (s *sites) replace(f *fleet.Fleet) time.Duration {
 // With REMORA_LONG=1 the test switches ten times.
 func TestTwoSites(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	if lab.DefaultFlavor() == lab.MySQL {
 		suite.Long(t, "it starts six MySQL servers")
 	}
@@ -492,6 +493,7 @@ func countState(f *fleet.Fleet, state string) (n int) {
 // TestFaultsDuringASiteSwitch runs with REMORA_LONG=1.
 func TestFaultsDuringASiteSwitch(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	suite.Long(t, "its faults race with the steps")
 	s := startSites(t)
 	defer s.watchWriters()()
@@ -538,9 +540,10 @@ func TestFaultsDuringASiteSwitch(t *testing.T) {
 // A primary that accepts writes also follows an outside source.
 func TestAnOutsideSourceSurvives(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	outside, err := l.Topology(ctx, lab.Spec{Name: "outside", Servers: 1})
 	must(t, err)
 	spec := standbyServers(lab.ServerOptions{SemiSync: true})
@@ -613,9 +616,10 @@ func start57(t *testing.T, ctx context.Context, l *lab.Lab, program string) (add
 // upstream is 5.7.
 func TestAMigrationIntoAStandby(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	spec := standbyServers(lab.ServerOptions{SemiSync: true})
 	var addr string
 	var old *sql.DB

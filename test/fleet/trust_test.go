@@ -18,6 +18,7 @@ import (
 // Both parts need an agent, and the comparison takes its time while the test trusts a server.
 func TestOneCommandTrustsAServerAndTheProxiesAreCompared(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, f, _ := start(t, fleet.Options{Nodes: 1}, lab.LoadOptions{Writers: 1, Pace: time.Second})
 	run := func(line string) output { return remora(t, ctx, f, "", strings.Fields(line)...) }
 	agent, err := f.AddAgent(ctx, "web")

@@ -39,7 +39,7 @@ func newSite(t *testing.T, argsOfDB1 ...string) *site {
 	lab.NetworkForTest(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	t.Cleanup(cancel)
-	s := &site{t: t, ctx: ctx, lab: lab.ForTest(t, lab.Options{})}
+	s := &site{t: t, ctx: ctx, lab: newLab(t, lab.Options{})}
 	network, err := s.lab.Network(ctx, "node1", "node2", "node3", "db0", "db1", "db2")
 	must(t, err)
 	s.hosts = network.Hosts[:3]
@@ -333,7 +333,7 @@ func (s *site) withProcesses() {
 }
 
 func TestTheTutorial(t *testing.T) {
-	oneFlavorIsEnough(t)
+	t.Parallel()
 	s := newSite(t)
 	s.withProcesses()
 	s.followTheTutorial()
@@ -342,7 +342,7 @@ func TestTheTutorial(t *testing.T) {
 
 // The first node runs alone, and the others join later. Mistakes change nothing.
 func TestInitWithFlags(t *testing.T) {
-	oneFlavorIsEnough(t)
+	t.Parallel()
 	s := newSite(t, "--report-host=")
 	s.withProcesses()
 	file := func(content string) string {

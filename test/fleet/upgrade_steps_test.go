@@ -35,7 +35,7 @@ type upgrade struct {
 }
 
 func startRelease(t *testing.T, release string) *upgrade {
-	l := lab.ForTest(t, lab.Options{})
+	l := newLab(t, lab.Options{})
 	old, err := lab.BuildCommit(t.Context(), release)
 	must(t, err)
 	current, err := l.BuildTool(t.Context(), "github.com/remora-ha/remora/cmd/remora")

@@ -19,6 +19,7 @@ import (
 // Each part leaves the fleet healthy.
 func TestAFleetThroughItsTroubles(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	onOneFleet(t, []part{
 		{"a switchover that cannot finish puts everything back", switchoverFails},
 		{"a writer changed by another tool is put back", anotherHand},
@@ -30,7 +31,6 @@ func TestAFleetThroughItsTroubles(t *testing.T) {
 
 func TestOperatingTheSidecars(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	onOneFleet(t, []part{
 		{"the leadership moves", leadershipMoves},
 		{"a switchover is refused while a proxy hangs", proxyHangs},

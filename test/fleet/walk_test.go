@@ -39,6 +39,7 @@ const walked = "anti_flap: 0s\nswitchover: {max_lag: 1m}"
 // TestMeasureWalk walks every step in the nightly run. Otherwise the seed chooses every fourth.
 func TestMeasureWalk(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	suite.Long(t, "it interrupts many recoveries")
 	stride := suite.Size(4, 1)
 	first := rand.New(rand.NewPCG(suite.Seed(), 0))
@@ -74,6 +75,7 @@ func TestMeasureWalk(t *testing.T) {
 // TestTheLeaderDiesBetweenSteps is the short form: some steps under semi_sync.
 func TestTheLeaderDiesBetweenSteps(t *testing.T) {
 	t.Parallel()
+	alsoOnMySQL(t)
 	ctx, w := startWalk(t, fleet.Options{Topology: lab.Spec{Server: durable("semi_sync")}, Policy: walked})
 	for _, step := range []struct{ kind, order string }{
 		{switchover, "after 2"},
@@ -97,7 +99,6 @@ func TestTheLeaderDiesBetweenSteps(t *testing.T) {
 // this is no flap, though the policy would hold a second failover back for an hour.
 func TestTheNewPrimaryDiesWithTheLeader(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	ctx, w := startWalk(t, fleet.Options{Topology: lab.Spec{Servers: 4, Server: durable("semi_sync")}})
 	w.orders(t, "after commit route")
 	load, err := w.Lab.Load(ctx, lab.LoadOptions{Addrs: w.ClientAddrs(), Writers: 3, Pace: 10 * time.Millisecond})
@@ -156,7 +157,7 @@ func startWalk(t *testing.T, opts fleet.Options) (context.Context, *walker) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	t.Cleanup(cancel)
-	l := lab.ForTest(t, lab.Options{Logf: t.Logf})
+	l := newLab(t, lab.Options{Logf: t.Logf})
 	w := &walker{order: filepath.Join(t.TempDir(), "order"), semiSync: opts.Topology.Server.SemiSync,
 		ends: map[string]int{}}
 	var err error

@@ -23,7 +23,6 @@ import (
 // proxy. The watchdog has an empty environment, as ProxySQL's scheduler gives it.
 func TestAWatchdogClosesTheProxyOfADeadSidecar(t *testing.T) {
 	t.Parallel()
-	oneFlavorIsEnough(t)
 	told, socket := systemd(t)
 	ctx, f, _ := start(t, fleet.Options{Env: []string{"NOTIFY_SOCKET=" + socket}},
 		lab.LoadOptions{Writers: 2, Pace: 20 * time.Millisecond})

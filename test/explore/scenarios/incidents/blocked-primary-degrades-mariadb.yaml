@@ -1,0 +1,14 @@
+# The replicas stop receiving, so commits wait. The policy releases them, and requires
+# acknowledgements again when the replicas return.
+environment: {version: mariadb, semi_sync: true, policy: 'semi_sync: {blocked: degrade, degrade_after: 5s}'}
+steps:
+  - expect-sql db0 SELECT @@rpl_semi_sync_master_enabled
+  - and stop-receiver replicas
+  - expect-finding db0 PrimarySemiSyncBlocked
+  - expect-sql db0 SELECT NOT @@rpl_semi_sync_master_enabled
+  - expect-writes
+  - expect-finding db0 PolicyMismatch
+  - and repair replicas
+  - expect-sql db0 SELECT @@rpl_semi_sync_master_enabled
+  - expect-replica replicas
+  - expect-no-loss
