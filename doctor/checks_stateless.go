@@ -9,8 +9,23 @@ import (
 
 // statelessChecks are the checks of the key proxysql.stateless_users.
 var statelessChecks = []Check{
-	{Name: "proxy_pinned_sessions", look: adviseStateless},
-	{Name: "proxy_stateless_users", look: proxies(checkDeclaration)},
+	{
+		Name:    "proxy_pinned_sessions",
+		Meaning: "A switchover disconnects the sessions of a user, because they keep their connection to a server.",
+		Why: "ProxySQL reserves a connection for a session that has read a system variable or inserted a row. Remora " +
+			"ends it while it is idle. A client that does not test its connection then gets one error, which is safe to retry.",
+		Remedy: "Use a pool that tests connections. Add a user to proxysql.stateless_users only if, outside of a " +
+			"transaction, its statements read nothing that an earlier one has left, such as LAST_INSERT_ID() or ROW_COUNT().",
+		look: adviseStateless,
+	},
+	{
+		Name:    "proxy_stateless_users",
+		Meaning: "An entry of proxysql.stateless_users may be wrong, or does not have its full effect.",
+		Why: "The statements of a declared user can run on different connections. If one reads what an earlier one has " +
+			"left, it can get the value of another client.",
+		Remedy: "See docs/reference/proxysql.md#stateless-users.",
+		look:   proxies(checkDeclaration),
+	},
 }
 
 // adviseStateless judges a user by what all proxies have seen.

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -33,12 +32,7 @@ func TestTheDocumentationHasTheTable(t *testing.T) {
 	}
 }
 
-func TestEachRiskHasACheck(t *testing.T) {
-	for _, x := range assess.Conditions {
-		if isReported := x.Danger != ""; isReported != (catalogue.OfCheck(x.Code).Check != "") {
-			t.Errorf("%s needs either both a danger and a check of the doctor, or neither", x.Code)
-		}
-	}
+func TestThePolicyAcceptsOnlyReportedRisks(t *testing.T) {
 	for _, code := range policy.AcceptableConditions {
 		if assess.ConditionOf(code).Danger == "" {
 			t.Errorf("the policy accepts %s, which is never reported", code)

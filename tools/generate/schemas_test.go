@@ -13,7 +13,9 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
+	"github.com/remora-ha/remora/failover/explain/diagnosis"
 )
 
 func read(t *testing.T, name string) []byte {
@@ -109,7 +111,14 @@ func TestASentenceDescribesEachFieldOfTheAPI(t *testing.T) {
 
 func TestEachMessageLinksToItsSection(t *testing.T) {
 	text := strings.ReplaceAll(strings.ToLower(messagesPage().String()), " ", "-")
-	for _, s := range catalogue.Problems() {
+	list := catalogue.Rules()
+	for _, p := range diagnosis.Catalogue() {
+		list = append(list, p.Subject())
+	}
+	for _, c := range doctor.Catalogue() {
+		list = append(list, c.Subject())
+	}
+	for _, s := range list {
 		if n := strings.Count(text, "###-"+s.Anchor()+"\n"); n != 1 {
 			t.Errorf("%d sections have the address %s", n, s.Anchor())
 		}

@@ -4,7 +4,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 )
 
-// refusals are the problems that only a refusal names.
+// refusals are the rules that do not belong to package promotion.
 var refusals = []model.Problem{
 	{
 		Rule:         "acknowledgements",
@@ -234,5 +234,108 @@ var refusals = []model.Problem{
 		Meaning: "The server, its donor or the primary has a setting with which a copy would fail, or the server " +
 			"lacks a plugin.",
 		Remedy: "Correct the setting that the refusal names.",
+	},
+	{
+		Check: "clone", Rule: "clone_command",
+		RefusalTitle: "The policy has no clone command",
+		Meaning: "A server cannot be cloned. MariaDB needs clone.command in the policy, and MySQL needs the clone " +
+			"plugin.",
+		Why: "With `rejoin: clone`, Remora copies another server to one that has diverged, is empty, or needs " +
+			"purged logs.",
+		Remedy: "On MariaDB, set clone.command, or restore a backup of the primary to the server. On MySQL, install " +
+			"the clone plugin.",
+	},
+	{
+		Finding: "RejoinWaits", Rule: "left_behind",
+		RefusalTitle: "A proxy may still send writes to SUBJECT",
+		Meaning: "Remora is waiting to make the old primary a replica, because a proxy may still send writes to that " +
+			"server. These writes cannot commit at the moment, but they could commit after a rejoin if someone made the " +
+			"old primary writable.",
+		Remedy: "Do not make the old primary writable. Wait until the proxy's lease expires. If ProxySQL is not " +
+			"responding, see docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
+	},
+	{
+		Check: "candidate", Rule: "no_candidate",
+		RefusalTitle: "No server can be promoted",
+		Meaning:      "No server can be promoted now. Remora lists the reasons for each server.",
+		Why:          "If the primary fails now, clients cannot write until a replica can be promoted.",
+		Remedy:       "Fix the listed problems on at least one server.",
+	},
+	{
+		Finding: "Observed", Rule: "observed",
+		RefusalTitle: "The cluster is in observe mode",
+		Meaning: "Another tool manages the cluster. Remora monitors the cluster and reports the actions it would " +
+			"take, but does not change servers, proxies or KV stores.",
+		Remedy: "Stop any other failover tool while the cluster is healthy, then run `remora cluster manage CLUSTER`.",
+	},
+	{
+		Finding: "Paused", Check: "paused", Rule: "paused", IsWaivable: true, KeepsGuarantee: true,
+		RefusalTitle: "Automatic failover is paused",
+		Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. " +
+			"Routing, fencing and switchovers still work.",
+		Why: "If the primary fails now, clients cannot write until someone starts a failover or resumes the " +
+			"cluster.",
+		Remedy: "When the maintenance is finished, run `remora resume CLUSTER`, or `remora resume --all` if all " +
+			"clusters are paused. A pause does not prevent `remora failover CLUSTER`.",
+		Effect: "the pause continues, so Remora repairs nothing after the failover",
+	},
+	{
+		Finding: "NewConnectionsFail", Check: "preflight", Rule: "preflight",
+		RefusalTitle: "A step of a failover would fail",
+		Meaning: "Remora has tried what a failover needs, such as a new connection, and it has failed or may fail " +
+			"soon. Open connections can still work, and Remora still attempts a real failover.",
+		Why:    "A failover depends on new connections, on hooks and on every proxy. The probes test none of them.",
+		Remedy: "Fix the cause, and then run `remora doctor`, which tries again.",
+	},
+	{
+		Check: "privileges", Rule: "privileges",
+		RefusalTitle: "A privilege is missing on SUBJECT",
+		Meaning:      "Remora's account is missing a privilege.",
+		Why:          "Failovers and repairs fail on servers where the account is missing a privilege.",
+		Remedy: "Run the GRANT statement that `remora doctor` prints. Run it only on the server that the output " +
+			"names.",
+	},
+	{
+		Finding: "ProxyBehind", Check: "proxy_unreachable", Rule: "proxies", IsWaivable: true, KeepsGuarantee: true,
+		RefusalTitle: "A proxy is not ready for the change",
+		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
+			"updating, or its sidecar may have stopped reporting.",
+		Why: "A failover may have to wait for a proxy that is not responding.",
+		Remedy: "If ProxySQL is hung or stopped, restart it. If its sidecar is not reporting, start the sidecar. " +
+			"Otherwise check the address and password of the ProxySQL admin interface. See " +
+			"docs/on-call/emergency.md#a-proxysql-that-does-not-answer.",
+		Effect: "clients of these proxies can get errors",
+	},
+	{
+		Finding: "ServerReplaced", Rule: "replaced",
+		RefusalTitle: "The server at SUBJECT has been replaced",
+		Meaning: "The server at a known address is not the one that Remora saw there before. Remora " +
+			"does not change or use the new server until it becomes a replica in this cluster.",
+		Remedy: "If it is the old server with a wrong server_id, correct the ID and restart it. " +
+			"If it is empty, copy the data with `remora server add CLUSTER HOST:PORT`. If it lacks Remora's account, " +
+			"add --user and --password-file. `rejoin: clone` copies by itself to a server that has the account. " +
+			"Otherwise make it a replica of the primary. To stop monitoring the server instead, run `remora " +
+			"server forget`. See docs/operate/servers.md#a-server-was-replaced.",
+	},
+	{
+		Check: "report_host", Rule: "report_host",
+		RefusalTitle: "SUBJECT has no report_host",
+		Meaning:      "report_host is not set, or differs from the address Remora uses.",
+		Why:          "Remora discovers a new replica by the address that the replica reports to its source.",
+		Remedy:       "Set report_host and report_port in the option file, and restart the server.",
+	},
+	{
+		Finding: "OperationStopped", Rule: "timeout",
+		RefusalTitle: "The operation has waited too long",
+		Meaning: "An addition, a rolling restart, a drain, an undrain or a scheduled switchover has failed, is " +
+			"paused, or has missed its time.",
+		Remedy: "Follow the next step that `remora operation show` prints, or cancel the operation.",
+	},
+	{
+		Finding: "ReplicaIsWritable", Rule: "writable",
+		RefusalTitle: "SUBJECT is writable",
+		Meaning: "A replica is writable, so clients can create errant transactions on it. Remora sets it read-only " +
+			"immediately, unless it might be the primary of another cluster.",
+		Remedy: "Set the server read-only, and enable read_only in its option file.",
 	},
 }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
-	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
 // Rules returns the problems that a refusal can name, sorted by their rule.
 func Rules() []model.Problem {
-	list := xslices.Filter(Problems(), func(s model.Problem) bool { return s.Rule != "" })
+	list := slices.Concat(promotion.Problems(), refusals)
 	slices.SortFunc(list, func(a, b model.Problem) int { return cmp.Compare(a.Rule, b.Rule) })
 	return list
 }

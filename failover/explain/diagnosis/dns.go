@@ -15,6 +15,9 @@ import (
 // dnsProblem exists although the sidecars may still reach all servers at their last addresses.
 var dnsProblem = Problem{
 	Code: "DNSUnavailable", Priority: weak, Title: "DNS is slow or does not answer",
+	Meaning: "The leader's lookups of server names fail or take seconds. The sidecars use the last known addresses, " +
+		"but ProxySQL and the replicas look the names up themselves. So a failover may wait for DNS.",
+	Remedy:  "Restore DNS. To do without it, see docs/start/kubernetes.md#fail-over-without-dns.",
 	propose: func(*assess.Cluster, hit) []advice.Action { return []advice.Action{restoreDNS()} },
 	match: func(c *assess.Cluster) []hit {
 		if len(c.WithoutDNS) == 0 {

@@ -1,7 +1,5 @@
 // Package diagnosis says what is wrong with a cluster, and whether clients can write.
 //
-// A finding has two parts with the same code. A [Problem] in one of the lists of allProblems has
-// its condition and its title. A row in package catalogue has its meaning and its remedy: in
-// findings.go, or in shared.go if a check or a rule has the same subject. Then run
-// `make generate`.
+// A finding is one [Problem] in a list of allProblems, with its condition, its meaning and its
+// remedy. If a refusal names the same problem, its rule has these texts; see package catalogue.
 package diagnosis

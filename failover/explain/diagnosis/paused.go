@@ -24,6 +24,10 @@ var pauseProblems = []Problem{{
 	},
 }, {
 	Code: "ManageRefused", Priority: broken, Title: "Remora does not manage this cluster yet",
+	Meaning: "The cluster has `mode: manage`, but does not pass the checks of `remora cluster manage`. Remora " +
+		"only observes it, so there is no failover. Remora repeats the checks at least twice a minute.",
+	Remedy: "Correct what the message names. `remora cluster manage CLUSTER --dry-run` lists all reasons. To keep " +
+		"the cluster in observe mode, run `remora cluster release CLUSTER`.",
 	propose: func(c *assess.Cluster, _ hit) []advice.Action { return []advice.Action{readChecks(c)} },
 	match: func(c *assess.Cluster) []hit {
 		why := whyNotManaged(c)
