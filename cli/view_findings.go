@@ -29,8 +29,13 @@ func viewFindings(p *page, in int, list []model.Finding, downtimes []model.Downt
 			t, note = dim, ", in downtime"
 		}
 		p.row(in, cell{g.Title, t}, cell{fmt.Sprintf("(%s, priority %d%s)", first.Code, first.Priority, note), dim})
-		for _, message := range g.Details {
-			p.say(in+4, plain, "%s", phrase.Sentence(message))
+		for n, f := range g.Findings {
+			isRepeated := slices.ContainsFunc(g.Findings[:n], func(o model.Finding) bool {
+				return strings.ReplaceAll(o.Message, o.Subject(), f.Subject()) == f.Message
+			})
+			if !isRepeated {
+				p.say(in+4, plain, "%s", phrase.Sentence(f.Message))
+			}
 		}
 		for _, title := range g.Consequences {
 			p.say(in+4, plain, "As a result: %s.", title)

@@ -2,7 +2,7 @@
 // a failover. [Examine] converts [Facts] to findings.
 //
 // Examine is a pure function: no I/O, no clock. Each check is a row of [Catalogue] with its name,
-// the reason why it matters, and its function. The facts also say what could not be read (Error,
+// its meaning, its remedy, and its function. The facts also say what could not be read (Error,
 // ReadErrors). This is a separate finding: an unknown setting counts neither as good nor as bad.
 //
 // # Advice

@@ -11,10 +11,10 @@ import (
 
 // This is the one table of the conditions on which promises 1, 4 and 16 of
 // docs/internals/guarantees.md depend. The readiness, a failover, the doctor and `remora cluster
-// manage` all take their answer from [Cluster.Risks].
+// manage` all take their answer from it.
 //
-// A risk never refuses a failover or a repair, and missing evidence is no risk. The doctor adds the
-// advice, because that needs the statements of each flavor.
+// A risk never refuses a failover or a repair, and missing evidence is no risk. The doctor's
+// check with the same code has the advice, because that needs the statements of each flavor.
 
 // ConditionKind says who is responsible for a condition.
 type ConditionKind string
@@ -54,11 +54,13 @@ type Condition struct {
 	// Danger is what can happen if it is not met. It is empty if Remora reports no risk of it.
 	Danger string
 	harm   harm
+	// NeedsLeader is true if its evidence is in the probes and the records, which the doctor lacks.
+	NeedsLeader bool
 	// isRemembered is true if the ledger keeps its risks, because no probe reads the evidence.
 	isRemembered bool
 	// find returns the places where the evidence refutes it. It is nil if no evidence exists, or if
 	// Remora restores the condition at once, whoever has changed it.
-	find func(*Cluster) []model.Risk
+	find func(*Evidence) []model.Risk
 	// names returns what an exception can name; nil for the server or the node.
 	names func(model.Risk) []string
 }
@@ -90,13 +92,13 @@ var Conditions = []Condition{
 	{Code: condition.FlushMethod, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
 		find: onServers(skipsFlushes), isRemembered: true},
 	{Code: condition.Doubted, Promises: []int{4}, Kind: Checked, Danger: notCopied, // see [Cluster.ExposureOf]
-		find: onServers(doubted)},
+		find: onServers(doubted), NeedsLeader: true},
 	{Code: condition.BinaryLog, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsServer,
 		find: onServers(unlogged)},
 	{Code: condition.BinlogFormat, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsServer,
 		find: onServers(statementFormat)},
 	{Code: condition.BinlogFilters, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
-		find: onServers(filtered)},
+		find: onServers(filtered), NeedsLeader: true},
 	{Code: condition.BinlogEngine, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
 		find: onServers(logInInnoDB), isRemembered: true},
 	{Code: condition.RelayLog, Promises: []int{4}, Kind: Checked, Danger: lostInCrash, harm: doubtsServer,
@@ -108,7 +110,7 @@ var Conditions = []Condition{
 	{Code: condition.SemiSyncAtStart, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
 		find: onServers(acknowledgingAtStart)},
 	{Code: condition.Acknowledger, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
-		find: onServers(foreignAcknowledgers)},
+		find: onServers(foreignAcknowledgers), NeedsLeader: true},
 	{Code: condition.ProxyTimeLimit, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
 		find: onProxies(limiting), isRemembered: true},
 	{Code: condition.ProxyRetryRule, Promises: []int{16}, Kind: Checked, Danger: runTwice, find: onProxies(retryingRule)},
@@ -137,15 +139,24 @@ func (c *Cluster) Risks() []model.Risk {
 	return c.risksOf(func(Condition) bool { return true })
 }
 
-func (c *Cluster) risksOf(isWanted func(Condition) bool) (list []model.Risk) {
+// RisksIn is [Cluster.Risks] for the doctor. It leaves out the conditions that need the leader.
+func RisksIn(e *Evidence) []model.Risk {
+	return e.findRisks(func(row Condition) bool { return !row.NeedsLeader })
+}
+
+func (c *Cluster) risksOf(isWanted func(Condition) bool) []model.Risk {
+	return c.evidence().findRisks(isWanted)
+}
+
+func (e *Evidence) findRisks(isWanted func(Condition) bool) (list []model.Risk) {
 	for _, row := range Conditions {
 		if row.find == nil || !isWanted(row) {
 			continue
 		}
-		found := row.find(c)
-		for _, r := range append(found, c.rememberedRisks(row.Code, found)...) {
+		found := row.find(e)
+		for _, r := range append(found, e.rememberedRisks(row.Code, found)...) {
 			r.Condition = row.Code
-			r.IsAccepted = c.Policy.Accepts(row.Code, row.namesOf(r)...)
+			r.IsAccepted = e.Policy.Accepts(row.Code, row.namesOf(r)...)
 			list = append(list, r)
 		}
 	}

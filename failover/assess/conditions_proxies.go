@@ -9,11 +9,11 @@ import (
 )
 
 // onProxies examines the last report of each proxy.
-func onProxies(look func(*Cluster, *topology.Proxy, reporter)) func(*Cluster) []model.Risk {
-	return func(c *Cluster) (list []model.Risk) {
-		for n := range c.Snapshot.Proxies {
-			p := &c.Snapshot.Proxies[n]
-			look(c, p, func(item, format string, args ...any) {
+func onProxies(look func(*Evidence, *topology.Proxy, reporter)) func(*Evidence) []model.Risk {
+	return func(e *Evidence) (list []model.Risk) {
+		for n := range e.Proxies {
+			p := &e.Proxies[n]
+			look(e, p, func(item, format string, args ...any) {
 				list = append(list, model.Risk{Node: p.Node, Item: item, Message: fmt.Sprintf(format, args...)})
 			})
 		}
@@ -21,33 +21,33 @@ func onProxies(look func(*Cluster, *topology.Proxy, reporter)) func(*Cluster) []
 	}
 }
 
-func retryingVariable(_ *Cluster, p *topology.Proxy, report reporter) {
+func retryingVariable(_ *Evidence, p *topology.Proxy, report reporter) {
 	if p.RepeatsWrites != "" && !p.RepeatsByRule() {
 		report("", "%s", p.RepeatsWrites)
 	}
 }
 
-func retryingRule(_ *Cluster, p *topology.Proxy, report reporter) {
+func retryingRule(_ *Evidence, p *topology.Proxy, report reporter) {
 	if p.RepeatsByRule() {
 		report("", "%s", p.RepeatsWrites)
 	}
 }
 
-func killing(c *Cluster, p *topology.Proxy, report reporter) {
-	if c.CanEndWaits(*p) {
+func killing(e *Evidence, p *topology.Proxy, report reporter) {
+	if e.CanEndWaits(*p) {
 		report("", "mysql-kill_backend_connection_when_disconnect is true")
 	}
 }
 
-func otherHostgroups(c *Cluster, p *topology.Proxy, report reporter) {
+func otherHostgroups(e *Evidence, p *topology.Proxy, report reporter) {
 	for _, group := range p.OtherHostgroups {
 		report(strconv.Itoa(group), "hostgroup %d contains the primary %s, but Remora does not update this hostgroup "+
-			"during a failover", group, c.PrimaryAddr)
+			"during a failover", group, e.PrimaryAddr)
 	}
 }
 
-func conflicting(c *Cluster, p *topology.Proxy, report reporter) {
-	if p.Conflict != "" && !c.Observed {
+func conflicting(e *Evidence, p *topology.Proxy, report reporter) {
+	if p.Conflict != "" && !e.Observed {
 		report("", "%s", p.Conflict)
 	}
 }

@@ -10,24 +10,24 @@ import (
 )
 
 // unsyncedVariables returns the variables that did not sync at the last test.
-func unsyncedVariables(s *Server) []string {
+func unsyncedVariables(s ServerEvidence) []string {
 	return slices.DeleteFunc([]string{condition.SyncBinlog, condition.FlushLog}, func(name string) bool {
-		value, isKnown := s.Setup().Variables[name]
+		value, isKnown := s.Setup.Variables[name]
 		return !isKnown || condition.Syncs(name, value)
 	})
 }
 
-func mustSync(c *Cluster, s *Server) bool {
-	return promisesNoLoss(c) && s.MayLoseCommits && !s.IsRelaxed()
+func mustSync(s ServerEvidence) bool {
+	return s.cluster.promisesNoLoss() && s.MayLoseCommits && !s.IsRelaxed
 }
 
-func unsynced(c *Cluster, s *Server, report reporter) {
-	if !mustSync(c, s) {
+func unsynced(_ *Evidence, s ServerEvidence, report reporter) {
+	if !mustSync(s) {
 		return
 	}
 	names := unsyncedVariables(s)
 	for _, name := range names {
-		report(name, "%s is %s", name, s.Setup().Variables[name])
+		report(name, "%s is %s", name, s.Setup.Variables[name])
 	}
 	if len(names) == 0 { // the probe is newer than the test
 		report("", "%s or %s is not 1", condition.SyncBinlog, condition.FlushLog)
@@ -35,32 +35,35 @@ func unsynced(c *Cluster, s *Server, report reporter) {
 }
 
 // skipsFlushes finds the values of innodb_flush_method that exist only for benchmarks.
-func skipsFlushes(c *Cluster, s *Server, report reporter) {
+func skipsFlushes(e *Evidence, s ServerEvidence, report reporter) {
 	name, value := either(s, "innodb_flush_method")
-	if promisesNoLoss(c) && slices.Contains([]string{"nosync", "littlesync"}, strings.ToLower(value)) {
+	if e.promisesNoLoss() && slices.Contains([]string{"nosync", "littlesync"}, strings.ToLower(value)) {
 		report(name, "%s is %s, so InnoDB does not sync all its files", name, value)
 	}
 }
 
+// KeptSyncing is [ServerEvidence.KeptSyncing] with the last test of a server.
+func (c *Cluster) KeptSyncing(s *Server) []model.Setting { return s.evidence().KeptSyncing() }
+
 // KeptSyncing returns the settings that Remora has to make on a server, if it has the consent. A
 // value that a statement has set is a person's, and stays until a promotion. Until a test has read
 // the server, the list has both variables, and the step finds out which of them are from the start.
-func (c *Cluster) KeptSyncing(s *Server) []model.Setting {
-	if !mustSync(c, s) || s.IsGroupMember() || c.acceptsUnsynced(s) {
+func (s ServerEvidence) KeptSyncing() []model.Setting {
+	if !mustSync(s) || s.IsGroupMember() || s.cluster.acceptsUnsynced(s.Server) {
 		return nil
 	}
-	if !s.wasTested() {
+	if len(s.Setup.Variables) == 0 {
 		return syncedSettings(condition.SyncBinlog, condition.FlushLog)
 	}
 	return syncedSettings(slices.DeleteFunc(unsyncedVariables(s), func(name string) bool {
-		return s.Setup().FromStart[name] == "" || !maySet(s, name)
+		return s.Setup.FromStart[name] == "" || !maySet(s.Setup, name)
 	})...)
 }
 
 // SyncingForPromotion returns the settings that a promotion makes on a server, whoever has changed
 // them, and whatever has kept the repair from running.
 func (c *Cluster) SyncingForPromotion(s *Server) []model.Setting {
-	if !promisesNoLoss(c) || !c.KeepsSettings || !s.WasRead() {
+	if !c.promisesNoLoss() || !c.KeepsSettings || !s.WasRead() {
 		return nil
 	}
 	if !s.MayLoseCommits || c.acceptsUnsynced(s) {
@@ -73,7 +76,7 @@ func (c *Cluster) SyncingForPromotion(s *Server) []model.Setting {
 // if there is none.
 func (c *Cluster) WhyNotKept(to *Server) *reason.Reason {
 	for _, r := range c.risksOf(func(row Condition) bool { return row.Kind == Kept }) {
-		willBeSet := r.Server == to.Addr && c.SyncingForPromotion(to) != nil && maySet(to, r.Item)
+		willBeSet := r.Server == to.Addr && c.SyncingForPromotion(to) != nil && maySet(to.Setup(), r.Item)
 		if !r.IsAccepted && (r.Node != "" || r.Server == to.Addr) && !willBeSet {
 			return reason.New(DescribeRisk(r))
 		}
@@ -87,8 +90,8 @@ func (c *Cluster) acceptsUnsynced(s *Server) bool {
 
 // maySet reports whether Remora's account is known to have the privilege for a variable. An empty
 // name stands for both.
-func maySet(s *Server, name string) bool {
-	return name == condition.SyncBinlog || s.Setup().MaySetFlushLog
+func maySet(x *model.ServerSetup, name string) bool {
+	return name == condition.SyncBinlog || x.MaySetFlushLog
 }
 
 func syncedSettings(names ...string) (list []model.Setting) {

@@ -11,10 +11,10 @@ import (
 // On MariaDB, a KILL of the session that waits for a replica confirms its whole group of commits.
 // docs/reference/proxysql.md lists the reasons for which ProxySQL sends one.
 
-func (c *Cluster) killEndsWaits() bool { return promisesNoLoss(c) && c.Traits.KillEndsWaits }
+func (c *Cluster) killEndsWaits() bool { return c.promisesNoLoss() && c.Traits.KillEndsWaits }
 
-func limiting(c *Cluster, p *topology.Proxy, report reporter) {
-	if p.ShortLimit != "" && c.killEndsWaits() {
+func limiting(e *Evidence, p *topology.Proxy, report reporter) {
+	if p.ShortLimit != "" && e.killEndsWaits() {
 		report("", "%s", p.ShortLimit)
 	}
 }

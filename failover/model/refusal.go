@@ -29,6 +29,9 @@ type Refusal struct {
 	Effect string `json:"effect,omitempty"`
 	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
 	Action *advice.Action `json:"-"`
+	// AdvisesCommand is true if Remedy advises the command that the rule has for a server. Only the
+	// leader uses it.
+	AdvisesCommand bool `json:"-"`
 }
 
 // Refuse returns a refusal that concerns no single server. The rule is a code of the catalogue.
@@ -44,6 +47,12 @@ func RefuseServer(server topology.Addr, rule, format string, args ...any) *Refus
 // Advising sets the remedy of the refusal, and returns the refusal.
 func (r *Refusal) Advising(format string, args ...any) *Refusal {
 	r.Remedy = fmt.Sprintf(format, args...)
+	return r
+}
+
+// WithCommand sets [Refusal.AdvisesCommand], and returns the refusal.
+func (r *Refusal) WithCommand() *Refusal {
+	r.AdvisesCommand = true
 	return r
 }
 

@@ -239,7 +239,7 @@ func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 
 func refuseDrained(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	return model.RefuseServer(s.Addr, "downtime", "%s is drained or in downtime", s.Addr).
-		Advising("run `remora server undrain %s %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
+		Advising("run `remora server undrain %s %s`", c.Snapshot.Cluster, s.Addr.ShellWord()).WithCommand()
 }
 
 // refuseDrain returns the reason why clients would get errors, or could not commit, without a

@@ -353,7 +353,7 @@ func (o *operations) planAddition(ctx context.Context, c *assess.Cluster, r *api
 		Reach: topology.Up, ReadAt: c.Snapshot.TakenAt}, needsCopy), order, o.now())
 	switch {
 	case no != nil && !needsCopy:
-		no.Remedy = "restore a recent backup of this cluster. Or add --clone, which deletes the data of the server"
+		no.Advising("restore a recent backup of this cluster. Or add --clone, which deletes the data of the server").WithCommand()
 		fallthrough
 	case no != nil:
 		return op, nil, append(refusals, *no)

@@ -22,22 +22,11 @@ func CompleteRefusals(cluster string, list []model.Refusal) {
 	for n := range list {
 		r, rule := &list[n], OfRule(list[n].Rule)
 		r.Title = cmp.Or(r.Title, phrase.Title(rule.RefusalTitle, cmp.Or(string(r.Subject), "The server")))
-		hasNames := cluster != "" && (r.Subject != "" || !strings.Contains(rule.Command, "SERVER"))
-		if r.Command == "" && hasNames && isAdvisedBy(r.Remedy, rule.Command) {
+		// A rule has many reasons, and a command that changes a server does not fit the remedy of each.
+		fitsServer := r.Subject != "" && (r.Remedy == "" || r.AdvisesCommand)
+		isForServer := strings.Contains(rule.Command, "SERVER")
+		if r.Command == "" && cluster != "" && (!isForServer || fitsServer) {
 			r.Command = model.WithNames(rule.Command, cluster, r.Subject)
 		}
 	}
-}
-
-// isAdvisedBy reports whether the command of a rule belongs to the remedy of one refusal. A rule
-// has many reasons, and a command that changes a server fits only those whose remedy names it.
-func isAdvisedBy(remedy, command string) bool {
-	name, _, _ := strings.Cut(command, " CLUSTER")
-	if remedy == "" || !strings.HasPrefix(name, "remora server") {
-		return true
-	}
-	if _, flag, hasFlag := strings.Cut(command, "SERVER "); hasFlag {
-		return strings.Contains(remedy, strings.Fields(flag)[0])
-	}
-	return strings.Contains(remedy, strings.Join(strings.Fields(name)[1:3], " "))
 }

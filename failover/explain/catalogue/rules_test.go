@@ -18,6 +18,15 @@ func TestEachRuleIsExplainedOnce(t *testing.T) {
 	}
 }
 
+func TestACommandForAServerNeedsARemedyThatAdvisesIt(t *testing.T) {
+	no := model.RefuseServer("a:1", model.RulePurged, "it needs purged logs").Advising("do not use --clone yet")
+	list := []model.Refusal{*no, *no.Advising("replace all data").WithCommand()}
+	catalogue.CompleteRefusals("main", list)
+	if list[0].Command != "" || list[1].Command != "remora server rejoin main a:1 --clone" {
+		t.Errorf("%#v", list)
+	}
+}
+
 func TestARefusalNamesTheCommandOfItsRemedy(t *testing.T) {
 	list := []model.Refusal{{Rule: "downtime", Subject: "[::1]:3306"}, {Rule: "paused", Command: "remora resume --all"}}
 	catalogue.CompleteRefusals("main", list)

@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
@@ -71,10 +70,8 @@ func addGroupTitles(list []model.Finding) {
 // FindingGroup is one entry in a list for operators: findings with the same code, and what they
 // cause.
 type FindingGroup struct {
-	Title    string
-	Findings []model.Finding
-	// Details are the messages of the findings. Those that differ only in their subject appear once.
-	Details      []string
+	Title        string
+	Findings     []model.Finding
 	Actions      []advice.Action // those of all its findings
 	Consequences []string        // their titles
 }
@@ -95,11 +92,6 @@ func GroupFindings(list []model.Finding) (groups []*FindingGroup) {
 		if code != x.Code {
 			g.Consequences = appendNew(g.Consequences, title)
 			continue
-		}
-		if !slices.ContainsFunc(g.Findings, func(o model.Finding) bool {
-			return strings.ReplaceAll(o.Message, o.Subject(), x.Subject()) == x.Message
-		}) {
-			g.Details = append(g.Details, x.Message)
 		}
 		g.Title, g.Findings, g.Actions = title, append(g.Findings, x), append(g.Actions, x.Actions...)
 	}

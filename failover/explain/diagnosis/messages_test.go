@@ -34,7 +34,7 @@ func TestEqualFindingsAppearOnceAndConsequencesBelowTheirCause(t *testing.T) {
 	var got [][]string
 	for _, g := range diagnosis.GroupFindings(diagnosis.Analyze(b.Assessed())) {
 		if g.Findings[0].Code == "ReplicaDead" {
-			got = append(got, slices.Concat([]string{g.Title}, g.Details, g.Consequences))
+			got = append(got, slices.Concat([]string{g.Title, g.Findings[0].Message}, g.Consequences))
 		}
 	}
 	if diff := cmp.Diff([][]string{{

@@ -30,7 +30,7 @@ func FailoverGuards(c *assess.Cluster) []model.Refusal {
 		list = append(list, *model.RefuseServer(c.PrimaryAddr, "primary_downtime", "primary %s", words.String()).
 			Advising("run `remora server undrain --downtime-only %s %s` to end the downtime, or run `remora failover %s` to "+
 				"fail over now", c.Snapshot.Cluster, c.PrimaryAddr.ShellWord(), c.Snapshot.Cluster).Waivable().
-			Proposing(advice.EndDowntime.On(c.PrimaryAddr)))
+			WithCommand().Proposing(advice.EndDowntime.On(c.PrimaryAddr)))
 	}
 	if holder, _ := c.LostByPrimary(); holder != nil {
 		list = append(list, c.RefuseUnread()...)

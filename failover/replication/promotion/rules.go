@@ -64,13 +64,14 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []model.Refusal {
 			continue
 		}
 		if sentence := r.find(s, x); sentence != nil {
-			remedy := phrase.Clause(r.Remedy)
+			var special string
 			if r.remedy != nil {
-				remedy = cmp.Or(r.remedy(s, x), remedy)
+				special = r.remedy(s, x)
 			}
 			list = append(list, model.Refusal{
 				Rule: r.Rule, Subject: x.Addr, Message: sentence.String(), Overridable: r.IsWaivable,
-				Remedy: model.WithNames(remedy, s.Snapshot.Cluster, x.Addr),
+				Remedy:         model.WithNames(cmp.Or(special, phrase.Clause(r.Remedy)), s.Snapshot.Cluster, x.Addr),
+				AdvisesCommand: special == "",
 			})
 		}
 	}

@@ -108,7 +108,8 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 	case pair.MustApplyFirst():
 		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).Advising("%s", assess.AdviseApplying(s))
 	case pair.DescribeUnavailable() != nil:
-		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).Advising("%s", replaceAllData(c, s))
+		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).
+			Advising("%s", replaceAllData(c, s)).WithCommand()
 	case extra.Empty() && !pair.IsContained():
 		return nil, model.RefuseServer(s.Addr, "divergent",
 			"%s has transactions that originated on primary %s, but %s no longer has them", s.Addr, c.PrimaryAddr, c.PrimaryAddr).

@@ -62,7 +62,8 @@ func refuseDeletion(c *assess.Cluster, kind model.StepKind, r model.RejoinReques
 func refuseKeepingData(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) *model.Refusal {
 	if s.Integrity.Reason == assess.Cloning {
 		return model.RefuseServer(s.Addr, "clone", "%s", s.Integrity.Message).
-			Advising("run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored")
+			Advising("run the rejoin with --clone to copy the data again. If you restored the data yourself, use --restored").
+			WithCommand()
 	}
 	if r.Discard {
 		if no := refuseDeletion(c, model.Discard, r); no != nil {
@@ -72,7 +73,7 @@ func refuseKeepingData(c *assess.Cluster, s *assess.Server, r model.RejoinReques
 	completesRevert := r.Discard && s.Integrity.Reason == assess.Unproved
 	if s.IsTainted() && !completesRevert && !s.HasIDOfPrimary() {
 		return model.RefuseServer(s.Addr, "incomplete", "%s", s.Integrity.Message).
-			Advising("rebuild the server with --clone. If you know that no data is missing, use --restored")
+			Advising("rebuild the server with --clone. If you know that no data is missing, use --restored").WithCommand()
 	}
 	return nil
 }
