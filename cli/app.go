@@ -22,8 +22,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -147,7 +147,7 @@ func viewError(p *page, err error) {
 // viewRefusedRequest begins with the main reason, and shows each reason once. The message usually
 // says what was refused, and then repeats a reason.
 func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
-	main := diagnosis.MainReason(reasons)
+	main := decision.MainReason(reasons)
 	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(" + main.Rule + ")", dim})
 	viewRemedy(p, 2, main.Remedy, main.Command)
 	viewReasons(p, xslices.Filter(reasons, func(r model.Refusal) bool { return r.Message != main.Message }))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/internal/textfile"
 )
 
@@ -29,7 +29,7 @@ same result.`,
 			if err != nil {
 				return err
 			}
-			v := decision.Examine(assess.Of(c))
+			v := explain.Examine(assess.Of(c))
 			return a.give(v, func(p *page) { viewExamination(p, &v) })
 		},
 	}

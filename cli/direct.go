@@ -10,7 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/kind"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/offline"
@@ -121,7 +121,7 @@ func (a *app) directTopology(ctx context.Context, d *offline.Direct, clusters []
 		return fmt.Errorf("there are %d clusters; specify one of %s", len(clusters), strings.Join(clusters, ", "))
 	}
 	c := d.Read(ctx, clusters[0])
-	c.Snapshot.Route.Writer, _ = kind.DirectWrites(assess.Of(&c))
+	c.Snapshot.Route.Writer, _ = explain.DirectWrites(assess.Of(&c))
 	t := api.TopologyReply{Cluster: clusters[0], Node: c.Snapshot.Observers[0], Lines: topology.Lines(&c.Snapshot),
 		Snapshot: c.Snapshot}
 	return a.give(t, func(p *page) { viewTopology(p, &t) })

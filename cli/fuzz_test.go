@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
 // FuzzAnalyze runs `remora cluster analyze` for random documents.
@@ -35,7 +35,7 @@ func FuzzAnalyze(f *testing.F) {
 		if err != nil {
 			return
 		}
-		v := decision.Examine(assess.Of(c))
+		v := explain.Examine(assess.Of(c))
 		if _, err := json.Marshal(v); err != nil {
 			t.Fatalf("the answer cannot be written: %v", err)
 		}

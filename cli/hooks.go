@@ -12,7 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -145,7 +145,7 @@ func previewHooks(c *assess.Cluster, points []policy.HookPoint) []hookPreview {
 	list := []hookPreview{}
 	h := &c.Policy.Hooks
 	for _, p := range points {
-		o := diagnosis.ExampleHookContext(c, p, "the leader")
+		o := hookenv.Example(c, p, "the leader")
 		for i, hook := range h.At(p) {
 			list = append(list, hookPreview{
 				Hook: p, Number: i + 1, Command: o.Expand(hook.Command), Timeout: topology.Duration(h.TimeoutOf(hook)),

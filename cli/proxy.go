@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
@@ -163,7 +164,7 @@ func (a *app) planOverride(ctx context.Context, d *offline.Direct, c *assess.Clu
 
 // choosePrimary checks the requested primary. Without one, it takes the only writable server.
 func (plan *overridePlan) choosePrimary(c *assess.Cluster, requested string) (err error) {
-	primary, _ := kind.DirectWrites(c)
+	primary, _ := explain.DirectWrites(c)
 	if requested != "" {
 		if primary, err = topology.ParseAddr(requested); err != nil {
 			return fmt.Errorf("--primary: %w", err)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/sidecar/status"
 )
 
@@ -62,7 +62,7 @@ func examineStored(t *testing.T, file string, change func(*model.Input)) *api.St
 	if c := &x.Status.Clusters[0]; x.Case != nil {
 		change(x.Case)
 		c.Findings, c.FailoverBlockers, x.Status.TakenAt = nil, nil, x.Case.Snapshot.TakenAt
-		status.ShowExamination(c, x.Case, new(decision.Examine(assess.Of(x.Case))), x.Status.TakenAt)
+		status.ShowExamination(c, x.Case, new(explain.Examine(assess.Of(x.Case))), x.Status.TakenAt)
 		c.Servers = status.ServersOf(x.Case, x.Case.Snapshot.Route, x.Status.TakenAt)
 	}
 	return &x.Status

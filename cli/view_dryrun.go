@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 )
 
 // viewDryRun shows whether a recovery is possible, its effect on clients and its steps, or the
@@ -36,7 +36,7 @@ func viewDryRun(p *page, cluster string, r *api.RecoveryReply, q *api.RecoveryRe
 		p.label("Clients", plain, clientsNotice(d, r.Plan))
 		viewClients(p, r)
 		for _, c := range d.Checks {
-			if c.Name == diagnosis.DirectSessionsCheck && c.OK {
+			if c.Name == decision.DirectSessionsCheck && c.OK {
 				p.say(2, warn, "Direct sessions: %s.", c.Message)
 			}
 		}

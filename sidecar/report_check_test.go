@@ -12,9 +12,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -163,7 +163,7 @@ func FuzzHeartbeat(f *testing.F) {
 			_, _ = l.SubmitReport(t.Context(), h)
 		}
 		c := term.Controller("main").WithLeaderState(term.Controller("main").InputOf(nil))
-		v := decision.Examine(assess.Of(&c))
+		v := explain.Examine(assess.Of(&c))
 		_ = topology.Lines(&c.Snapshot)
 		for _, out := range []any{c, v, l.Status()} {
 			if _, err := json.Marshal(out); err != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -188,7 +188,7 @@ func (c *conversion) defineHook(key, name, line, shell string) bool {
 	}
 	trial := policy.Default()
 	trial.Hooks.OnFailure = []policy.Hook{{Command: line}}
-	if diagnosis.ValidatePolicy(&trial) != nil {
+	if hookenv.ValidatePolicy(&trial) != nil {
 		c.note(Unsupported, "hook "+name+" has an unknown {placeholder}; see docs/optional/hooks.md", key)
 		return false
 	}

@@ -77,11 +77,11 @@
 //   - May Remora begin to manage a cluster? Sidecar.Manage, for a person and for `mode: manage`
 //   - May a server receive passwords? Config.Lists, Config.Login
 //   - May this step run? guard.Check
-//   - Would a failover work? decision.runPreflight
+//   - Would a failover work? decision.Readiness
 //   - Has a server an error that a failover would meet? Cluster.FaultsOf
 //   - Could the replicas log in to this server? Cluster.WhyRefusesReplicas
 //   - May a failed applier be started again? Server.IsRetryHarmless
-//   - What should an operator do? decision.advise
+//   - What should an operator do? explain.advise
 //   - Can clients write? diagnosis.writesOnServer for the primary, then Writes.Through for the
 //     proxies
 //   - When has the primary committed? model.SeenCommits

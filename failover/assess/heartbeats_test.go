@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -41,7 +41,7 @@ func TestADatabaseThatDisappearsFromAReplica(t *testing.T) {
 			}
 			b.Case.ServerTests = append(b.Case.ServerTests, last)
 		}
-		if v := decision.Examine(b.Assessed()); scene.HasFinding(&v, "ReplicaIncomplete") != tt.isMissing {
+		if v := explain.Examine(b.Assessed()); scene.HasFinding(&v, "ReplicaIncomplete") != tt.isMissing {
 			t.Errorf("%s: %s", tt.name, v.Decision.Message)
 		}
 	}
@@ -54,7 +54,7 @@ func TestSkippedTransactionsAreRememberedWithoutAMeasurement(t *testing.T) {
 		t.Fatalf("recorded: %+v", list)
 	}
 	recorded := func(c *model.Input) { c.Records = c.Records.WithTaints(list) }
-	if v := decision.Examine(assess.Of(&scene.Primary("a").Replica("b").With(recorded).Kill("a").Case)); len(v.Plan) > 0 {
+	if v := explain.Examine(assess.Of(&scene.Primary("a").Replica("b").With(recorded).Kill("a").Case)); len(v.Plan) > 0 {
 		t.Errorf("the replica is promoted: %s", v.Decision.Message)
 	}
 	for name, tt := range map[string]struct {

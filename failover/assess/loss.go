@@ -451,3 +451,13 @@ func (c *Cluster) holderOfLost() *Server {
 	})
 	return s
 }
+
+// MissingHistory returns the transactions that the primary once had, if no failover can restore
+// them.
+func (c *Cluster) MissingHistory() gtid.Set {
+	if holder, _ := c.LostByPrimary(); !c.Primary.Fresh() || holder != nil || c.IsResetHarmless() ||
+		c.IsRewritingHistory() {
+		return gtid.Set{}
+	}
+	return c.Primary.Shortened().Union(c.LostUnobserved())
+}

@@ -70,3 +70,12 @@ func describeRefusal(a topology.Addr, users []string) *reason.Reason {
 	return reason.If(len(users) > 0, "ProxySQL cannot log in as %s on %s. The account may be missing, locked or expired, "+
 		"or its authentication plugin may not be loaded", phrase.Clip(phrase.List(users), maxLength), a)
 }
+
+// DescribeUsersAtRisk names the users of the proxies that a change of the primary may have locked
+// out. If the accounts of the old primary are unknown, it assumes that all users worked there.
+func (c *Cluster) DescribeUsersAtRisk(from, to topology.Addr) *reason.Reason {
+	if old := c.LastTest(from); old != nil && len(old.Accounts) > 0 {
+		return c.CompareAccounts(to, from)
+	}
+	return c.DescribeUsersWithoutAccount(to)
+}

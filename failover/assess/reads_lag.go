@@ -144,3 +144,9 @@ func (c *Cluster) CountMissing(has History, goal gtid.Set) uint64 {
 	}
 	return max(1, goal.SubtractLinear(has.set).Count())
 }
+
+// IsLagQueryStale reports whether the user's lag query says that the primary itself lags.
+func (c *Cluster) IsLagQueryStale() bool {
+	h := &c.Heartbeats
+	return h.Primary == c.PrimaryAddr && !c.FollowsUpstream() && h.QueryAge.D() > c.Policy.LagLimit()
+}

@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -51,7 +51,7 @@ func TestAFailoverNeedsTheServersThatMayHaveAcknowledged(t *testing.T) {
 			OnMySQL().SemiSync(2).Lists("c", "d", "e", "f").ChangeSemiSync("a", func(s *topology.SemiSync) { s.Waiting = 1 }),
 			"b").Recorded().Kill("a", "c"), "b"},
 	} {
-		d := decision.Examine(tt.b.Assessed()).Decision
+		d := explain.Examine(tt.b.Assessed()).Decision
 		isNamed := slices.ContainsFunc(d.Refusals, func(r model.Refusal) bool {
 			return r.Rule == "durability" && strings.Contains(r.Message, string(scene.At(tt.unknown)))
 		})
@@ -95,7 +95,7 @@ func TestATransactionThatClaimsThePrimaryIsErrant(t *testing.T) {
 		}
 	}
 	b := later(three().SemiSync(1).Replica("d")).Recorded().Kill("a")
-	if v := decision.Examine(b.Assessed()); v.Decision.Intent == nil || strings.Contains(fmt.Sprint(v.Plan), "to c:3306") {
+	if v := explain.Examine(b.Assessed()); v.Decision.Intent == nil || strings.Contains(fmt.Sprint(v.Plan), "to c:3306") {
 		t.Errorf("%s: %v", v.Decision.Message, v.Plan)
 	}
 	b = later(three()).Recorded().Change("a", scene.Executed(claimed)).Recorded()
@@ -131,7 +131,7 @@ func TestAMeasurementEndsASuspicion(t *testing.T) {
 			time.Millisecond, 0), false},
 		"a restart has lost the rows": {measured(deleted(true), time.Millisecond, 0), false},
 	} {
-		if v := decision.Examine(tt.b.Assessed()); v.Decision.Intent != nil ||
+		if v := explain.Examine(tt.b.Assessed()); v.Decision.Intent != nil ||
 			(v.State == model.StateHealthy) != tt.isEnded {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
@@ -184,7 +184,7 @@ func TestOrdinaryEventsLeaveAFailoverPossible(t *testing.T) {
 			Replica("c", oldDomain).Replica("d").SemiSync(1).Lists("b", "c", "d").Recorded().Pass(5 * time.Second).
 			Recorded().Kill("a"),
 	} {
-		if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+		if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}

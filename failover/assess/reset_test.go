@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -45,7 +45,7 @@ func TestAResetThatNoSidecarHasSeen(t *testing.T) {
 		{"commits on MySQL have not ended", onMySQL("a:1-90"), false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			v := decision.Examine(tt.b.Assessed())
+			v := explain.Examine(tt.b.Assessed())
 			if recorded, _ := scene.TaintsAfter(&tt.b.Case); len(recorded) > 0 {
 				t.Errorf("after one reading, the ledger records %v", recorded)
 			}

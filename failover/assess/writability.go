@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // unwatched is how long a restarted primary may have run without a leader, for the leader to assume
@@ -237,4 +238,9 @@ func (c *Cluster) HasSourceAgain() bool {
 		return false
 	}
 	return !slices.ContainsFunc(c.Others(), func(s *Server) bool { return s.Fresh() && s.IsWritableOrTop() })
+}
+
+// WritableServers returns the servers with read_only=OFF.
+func (c *Cluster) WritableServers() []topology.Addr {
+	return Addrs(xslices.Filter(c.Servers, (*Server).IsOpen))
 }

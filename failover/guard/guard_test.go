@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -106,7 +106,7 @@ func TestOwnSemiSyncIsRestoredWhenAReplicaAcknowledges(t *testing.T) {
 	scene.StepsOn(t, b, "b")
 	b.Conclude("")
 	b.Pass(time.Second)
-	if v := decision.Examine(b.Assessed()); b.Inst("b").State.SemiSync.SourceEnabled ||
+	if v := explain.Examine(b.Assessed()); b.Inst("b").State.SemiSync.SourceEnabled ||
 		!strings.Contains(fmt.Sprint(v.Findings), "SettingNotRestored") || len(v.Repairs) > 0 {
 		t.Fatalf("without a replica: %v, repairs: %v", v.Findings, v.Repairs)
 	}
@@ -124,7 +124,7 @@ func TestSessionsEndWithoutEvidenceOnlyInAnOutage(t *testing.T) {
 	for request, want := range map[*model.Request]bool{&planned: true, &forced: false} {
 		b := scene.Three().Ask(*request)
 		b.Case.NeedsProxy = true
-		for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
+		for _, step := range slices.Concat(explain.Examine(b.Assessed()).Plan...) {
 			if (step.Kind == model.Promote && step.Limits.NeedsEvidence != want) ||
 				(step.Kind == model.SetReadOnly && (step.Limits.NeedsEvidence != want || step.Limits.KeepsClients != want)) {
 				t.Errorf("%s: %s has the limits %+v", request.Kind, step, step.Limits)

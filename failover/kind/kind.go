@@ -4,9 +4,7 @@ package kind
 
 import (
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -17,7 +15,6 @@ import (
 // the package standby.
 type Kind struct {
 	PlanManage   func(*assess.Cluster) model.ManagePlan
-	DirectWrites func(*assess.Cluster) (topology.Addr, model.Writes)
 	CheckPrimary func(*assess.Cluster, topology.Addr) (refusal *reason.Reason, warnings []string)
 	Leftovers    func(*assess.Cluster) []string
 	// CheckRelease and RouteAfterRelease are for the release of one proxy without a leader.
@@ -27,16 +24,14 @@ type Kind struct {
 
 var replication = Kind{
 	PlanManage:        decision.PlanManage,
-	DirectWrites:      diagnosis.DirectWrites,
-	CheckPrimary:      diagnosis.CheckPrimary,
+	CheckPrimary:      decision.CheckPrimary,
 	Leftovers:         decision.Leftovers,
-	CheckRelease:      diagnosis.CheckPrimary,
+	CheckRelease:      decision.CheckPrimary,
 	RouteAfterRelease: topology.Route.OpenTo,
 }
 
 var standbys = Kind{
 	PlanManage:        standby.PlanManage,
-	DirectWrites:      standby.DirectWrites,
 	CheckPrimary:      standby.CheckPrimary,
 	Leftovers:         standby.Leftovers,
 	CheckRelease:      standby.CheckRelease,
@@ -49,12 +44,4 @@ func Of(c *assess.Cluster) *Kind {
 		return &standbys
 	}
 	return &replication
-}
-
-// DirectWrites returns the primary of a cluster that one host has read, and whether the clients of
-// that host can write.
-func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
-	primary, w := Of(c).DirectWrites(c)
-	w.Actions = advice.DescribeIn(c.Pods, c.Snapshot.Cluster, c.Traits.Client, w.Actions...)
-	return primary, w.At(c.Snapshot.TakenAt)
 }

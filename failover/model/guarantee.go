@@ -2,6 +2,9 @@ package model
 
 import (
 	"slices"
+
+	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Waived are the codes of the rules that a command has listed and a person has confirmed. All other
@@ -55,4 +58,28 @@ func (g Guarantee) And(other Guarantee) Guarantee {
 		return g
 	}
 	return other
+}
+
+// keepGuarantee are the rules whose waiver cannot lose an acknowledged transaction. The ledger
+// applies this list, so a rule must never leave or join it once it is released.
+var keepGuarantee = []string{
+	"anti_flap", "binlog_format", "channels", "data_center", "delayed", "doubted", "downtime", "hook", "kept_condition",
+	"lag", "must_not", "paused", "primary_downtime", "promotion", "proxies", "region", "replication_account",
+	"semi_sync_plugin", "sources", "stopped_manually", "too_few_replicas", "users", "version", "writes",
+}
+
+// Waiving returns what remains of a guarantee if some rules do not apply. An unknown rule ends it.
+func (g Guarantee) Waiving(w Waived) Guarantee {
+	risks := xslices.Filter(w, func(rule string) bool { return !slices.Contains(keepGuarantee, rule) })
+	if len(risks) == 0 {
+		return g
+	}
+	return g.And(Guarantee{Reason: "an operator has waived rules that protect data: " + phrase.List(risks)})
+}
+
+// Waive adds the rules of refusals to an intent, and weakens its guarantee. Copies of the intent
+// stay unchanged.
+func (in *Intent) Waive(refusals ...Refusal) {
+	in.Waived = in.Waived.With(refusals...)
+	in.Guarantee = in.Guarantee.Waiving(in.Waived)
 }

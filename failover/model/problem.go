@@ -18,9 +18,6 @@ type Problem struct {
 
 	// IsWaivable is true if a forced request continues in spite of the rule.
 	IsWaivable bool
-	// KeepsGuarantee is true if that cannot lose an acknowledged transaction. The ledger applies it,
-	// so it must not change for a released rule.
-	KeepsGuarantee bool
 	// Effect is what happens after a waiver, as a clause. SERVER stands for the new primary.
 	Effect string
 	// RefusalTitle has at most twelve words. SUBJECT stands for a server.

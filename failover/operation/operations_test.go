@@ -9,12 +9,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -105,7 +105,7 @@ func TestOperationsInAnyState(t *testing.T) {
 		op := draw(t, &with)
 		operation.Plan(before, op.Order, now)
 		c := assess.Of(&with)
-		decision.Examine(c)
+		explain.Examine(c)
 		operation.Control(c, op, scene.OneOf(t, "signal", operation.Pause, operation.Resume, operation.Repeat,
 			operation.Cancel),
 			"", now)

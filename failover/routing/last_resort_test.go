@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -30,7 +30,7 @@ func TestALaggingReplicaServesIfThePrimaryCannot(t *testing.T) {
 				t.Errorf("%s: the readers are %v", name, route.Readers)
 			}
 		}
-		if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "ReadsAreOld") {
+		if v := explain.Examine(b.Assessed()); !scene.HasFinding(&v, "ReadsAreOld") {
 			t.Errorf("%s: the findings are %v", name, v.Findings)
 		}
 	}

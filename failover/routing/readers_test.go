@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -161,7 +161,7 @@ func TestAReplicaWithFiltersGetsNoReads(t *testing.T) {
 		"one of two channels":       {scene.Primary("a").Replica("b", second, filter(0)), "a"},
 		"another cluster's channel": {scene.Primary("a").Replica("b", second, filter(1)), "b"},
 	} {
-		readers, v := routing.ReadersOf(tt.b.Assessed()), decision.Examine(tt.b.Assessed())
+		readers, v := routing.ReadersOf(tt.b.Assessed()), explain.Examine(tt.b.Assessed())
 		if len(readers) != 1 || readers[0].Addr != scene.At(tt.reader) {
 			t.Errorf("%s: the readers are %v", name, readers)
 		}

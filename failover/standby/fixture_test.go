@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/raft/ledger"
 )
@@ -133,7 +133,7 @@ func (s *site) examine() {
 		s.commit(ledger.Command{SetRoute: &ledger.SetRoute{Cluster: "main", Writer: s.addr()}})
 		return
 	}
-	v, before := decision.Examine(c), s.findings
+	v, before := explain.Examine(c), s.findings
 	s.findings = nil
 	for _, x := range v.Findings {
 		active := model.ActiveFinding{Code: x.Code, Server: x.Server, Since: s.now}

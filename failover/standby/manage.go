@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -15,7 +14,7 @@ import (
 // Remora only observed it.
 func PlanManage(c *assess.Cluster) model.ManagePlan {
 	plan := decision.PlanManage(c)
-	for _, a := range diagnosis.WritableServers(c) {
+	for _, a := range c.WritableServers() {
 		plan.Refusals = append(plan.Refusals, *model.RefuseServer(a, "site",
 			"%s is writable, but Remora knows this cluster as a standby", a).
 			Advising("set it read-only. If this site is active now, remove the cluster and add it again"))
@@ -34,11 +33,6 @@ func Leftovers(c *assess.Cluster) []string {
 		fmt.Sprintf("%s keeps its channel %s. Nothing replaces that server, or moves the channel after a failover of the upstream. "+
 			"No site switch and no takeover is possible.", c.PrimaryAddr, topology.UpstreamChannel),
 	}, decision.LeftInStores(c)...)
-}
-
-// DirectWrites is [diagnosis.DirectWrites] for a standby.
-func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
-	return c.Snapshot.Route.Writer, diagnosis.LocalWrites(c)
 }
 
 // CheckPrimary refuses to open a proxy, because only the fleets know whether that is safe.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/operation"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/failover/standby"
 )
@@ -106,8 +106,8 @@ func TestTwoActiveSitesNeedAPerson(t *testing.T) {
 		}
 	}
 	w.isCut = false
-	if w.settle(); decision.Examine(east.assessed()).Findings[0].Code != "TwoActiveSites" {
-		t.Errorf("the findings are %v", decision.Examine(east.assessed()).Findings)
+	if w.settle(); explain.Examine(east.assessed()).Findings[0].Code != "TwoActiveSites" {
+		t.Errorf("the findings are %v", explain.Examine(east.assessed()).Findings)
 	}
 	west.order(model.SiteTakeover)
 	if w.settle(); w.active() != west {
@@ -124,7 +124,7 @@ func TestTheChannelIsLeftAlone(t *testing.T) {
 		west := newWorld(t).sites[1]
 		change(west.server.Upstream)
 		step, _ := standby.NextStep(west.assessed())
-		if findings := decision.Examine(west.assessed()).Findings; step != nil || !strings.Contains(findings[0].Message,
+		if findings := explain.Examine(west.assessed()).Findings; step != nil || !strings.Contains(findings[0].Message,
 			name) {
 			t.Errorf("%s: the step is %v, and the findings are %v", name, step, findings)
 		}
@@ -138,7 +138,7 @@ func TestAChannelThatKeepsConnectingIsRestarted(t *testing.T) {
 	if step, _ := standby.NextStep(c); step != nil {
 		t.Errorf("at first, the step is %v", step)
 	}
-	c.ActiveFindings = []model.ActiveFinding{{Code: decision.Examine(c).Findings[0].Code, Server: c.PrimaryAddr}}
+	c.ActiveFindings = []model.ActiveFinding{{Code: explain.Examine(c).Findings[0].Code, Server: c.PrimaryAddr}}
 	if step, no := standby.NextStep(c); step == nil || no != nil || step.Kind != model.FollowUpstream {
 		t.Errorf("later, the step is %v: %v", step, no)
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api/event"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -97,7 +96,7 @@ func (r *Retarget) change(s *State, c *Cluster, e entry) Result {
 	in, rec := *c.Intent, *c.Recovery
 	in.To, in.LackingErrant, in.Chosen = r.To, r.LackingErrant, r.Chosen
 	if r.By != "" {
-		in.Waived, in.Guarantee, in.By = r.Waived, catalogue.Waiving(in.Guarantee, r.Waived), r.By
+		in.Waived, in.Guarantee, in.By = r.Waived, in.Guarantee.Waiving(r.Waived), r.By
 	}
 	if in.IsReversed() {
 		in.Continue()

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/session"
@@ -389,7 +389,7 @@ func inherited(common policy.Policy, key, fault string) bool {
 
 // validatePolicy reports each error in a policy with its key path.
 func validatePolicy(p policy.Policy, at string, report reportFunc) {
-	err := diagnosis.ValidatePolicy(&p)
+	err := hookenv.ValidatePolicy(&p)
 	if err == nil {
 		return
 	}

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/internal/async"
-
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
@@ -101,7 +101,7 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 	}
 	defer ctl.wake()
 	c := assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request))))
-	d := decision.Examine(c).Decision
+	d := explain.Examine(c).Decision
 	if d.Preparation != nil {
 		ctl.awaitCatchUp(d.Preparation)
 		return api.RecoveryReply{Decision: d}, nil

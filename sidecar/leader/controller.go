@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -351,7 +351,7 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 		began := time.Now()
 		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
-			v = decision.Examine(c)
+			v = explain.Examine(c)
 		}
 		if ctl.isCostly(c.Input) {
 			ctl.restUntil = time.Now().Add(min(survey.IdleCycle/2, restFactor*time.Since(began)))
@@ -373,7 +373,7 @@ func (ctl *Controller) isCostly(c *model.Input) bool {
 // onlyAwaitsProxies reports whether the leader has nothing to do in the next stage.
 func onlyAwaitsProxies(c *assess.Cluster, stages []model.Stage) bool {
 	isOwn := func(s model.Step) bool { return s.Kind.Info().Executor != model.ByProxies }
-	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || diagnosis.AwaitsWritableProxy(c, stages[0]))
+	return len(stages) > 0 && (!slices.ContainsFunc(stages[0], isOwn) || recovery.AwaitsWritableProxy(c, stages[0]))
 }
 
 // adopt commits the first route of a cluster.
@@ -432,7 +432,7 @@ func (ctl *Controller) testNewPrimary(ctx context.Context, c *assess.Cluster, pl
 	if !concludesFailover || isLargeFleet || ctl.testedRecovery == c.Intent.ID {
 		return c
 	}
-	if !c.Snapshot.Server(c.Intent.To).Fresh() || diagnosis.AwaitsWritableProxy(c, plan[0]) {
+	if !c.Snapshot.Server(c.Intent.To).Fresh() || recovery.AwaitsWritableProxy(c, plan[0]) {
 		return c
 	}
 	ctl.testedRecovery = c.Intent.ID

@@ -7,10 +7,10 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -92,7 +92,7 @@ func (ctl *Controller) launch(ctx context.Context, c *assess.Cluster, dec model.
 		return dec, ctl.decline(ctx, c.Input, dec.Intent, results, r)
 	}
 	now, unread := ctl.readAll(ctx, c.Request)
-	v := decision.Examine(now)
+	v := explain.Examine(now)
 	if v.Decision.Intent == nil {
 		r := *model.RefuseServer(dec.Intent.From, "hook", "the situation changed while the hooks were running: %s",
 			v.Decision.Message).Advising("check `remora status`; repeat the request if it is still needed")

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/overview"
@@ -121,7 +121,7 @@ func (ctl *Controller) ExaminationFor(c model.Input) model.Examination {
 	if c.Intent == nil || age < survey.IdleCycle {
 		return v
 	}
-	return decision.Examine(assess.Of(new(ctl.WithLeaderState(c))))
+	return explain.Examine(assess.Of(new(ctl.WithLeaderState(c))))
 }
 
 // withoutPages lowers the priority of the most urgent findings for their events, if another tool or

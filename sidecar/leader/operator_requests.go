@@ -8,7 +8,8 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -71,7 +72,7 @@ func (ctl *Controller) answerDuringRecovery(r api.RecoveryRequest) (reply api.Re
 	if c.Intent == nil {
 		return reply, false, nil
 	}
-	v := decision.Examine(c)
+	v := explain.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness
@@ -110,7 +111,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader
 		return reply, fmt.Errorf("%w: the leader changed before the %s started; try again", api.ErrNotLeader, r.Kind)
 	}
-	v := decision.Examine(c)
+	v := explain.Examine(c)
 	reply = api.RecoveryReply{Decision: v.Decision, Plan: v.Plan, Findings: v.Findings}
 	if r.DryRun {
 		reply.Readiness = v.Readiness
@@ -223,7 +224,7 @@ func (ctl *Controller) TestHook(ctx context.Context, r api.HookTestRequest) (mod
 		return model.HookResult{}, api.Refusef("%s: hooks can be tested only while the primary is known and no "+
 			"recovery is running", ctl.cluster)
 	}
-	o := diagnosis.TestHookContext(c, r.Hook, ctl.Config.Node)
+	o := hookenv.ForTest(c, r.Hook, ctl.Config.Node)
 	if r.DryRun {
 		return model.HookResult{Hook: r.Hook, Number: r.Number, Node: ctl.Config.Node,
 			Command: o.Expand(ctl.Config.Current().Commands[hooks[r.Number-1].Command])}, nil
@@ -242,5 +243,5 @@ func (ctl *Controller) Trend() api.Trend { return ctl.heartbeats.Trend.LastHour(
 func (ctl *Controller) RunPreflight(ctx context.Context) model.Readiness {
 	ctl.Tests.TestNow(ctx, ctl.cluster)
 	ctl.tables.compareNow(ctx)
-	return decision.Examine(ctl.assessed()).Readiness
+	return explain.Examine(ctl.assessed()).Readiness
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/sidecar/config"
@@ -53,7 +53,7 @@ func TestASwitchoverWaitsForProxiesThatFollowTheLastOne(t *testing.T) {
 				defer time.AfterFunc(c.follows, func() { acknowledge(epoch) }).Stop()
 				began := time.Now()
 				now := d.preparer.AwaitReady(t.Context(), &model.Request{Kind: model.KindSwitchover})
-				if refused := decision.Examine(assess.Of(&now)).Decision.Refusals; (len(refused) == 0) != (name != "never") {
+				if refused := explain.Examine(assess.Of(&now)).Decision.Refusals; (len(refused) == 0) != (name != "never") {
 					t.Errorf("refused: %v", refused)
 				}
 				if took := time.Since(began); took < c.least || took > c.most {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
@@ -79,7 +78,7 @@ func (ctl *Controller) noteFirstCommit(ctx context.Context, c *assess.Cluster) b
 	if last == nil || !last.AwaitsCommit || last.To != c.PrimaryAddr {
 		return false
 	}
-	isNews := !first.IsZero() || (last.Outcome == model.Succeeded && diagnosis.HasNoCommit(c))
+	isNews := !first.IsZero() || (last.Outcome == model.Succeeded && recovery.HasNoCommit(c))
 	return isNews && ctl.commit(ctx, "first commit not recorded",
 		ledger.Command{NoteCommit: &ledger.NoteCommit{Cluster: ctl.cluster, Recovery: last.Intent.ID, At: first}})
 }

@@ -3,7 +3,7 @@ package leader
 import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/replication/decision"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
@@ -13,7 +13,7 @@ func (ctl *Controller) refuseOtherPlan(r api.RecoveryRequest) error {
 	if r.SeenPlan == "" || recovery.FindRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID) != nil {
 		return nil
 	}
-	v := decision.Examine(assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request)))))
+	v := explain.Examine(assess.Of(new(ctl.WithLeaderState(ctl.InputOf(&r.Request)))))
 	if v.Decision.Intent == nil {
 		return nil // the decision gives the reasons
 	}

@@ -12,10 +12,11 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/kind"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/mysql/probe"
@@ -212,7 +213,7 @@ func (d *Direct) Status(ctx context.Context, clusters []string) api.Status {
 			Failover: c.Policy.Failover, Durability: c.Policy.Durability,
 			Readiness: model.NewReadiness(model.ReadinessUnknown, "only the leader knows"),
 		}
-		cs.Primary, cs.Writes = kind.DirectWrites(assess.Of(&c))
+		cs.Primary, cs.Writes = explain.DirectWrites(assess.Of(&c))
 		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 		cs.Message, cs.Availability = s.Cluster+": "+cs.Writes.String(), model.AvailabilityOf(s.Cluster, cs.Writes, "",
 			nil)
@@ -241,7 +242,7 @@ func (d *Direct) Examine(ctx context.Context, clusters []string) diagnostics.Rep
 		adapter, _ := d.cfg.Trusting(d.specs.Trusted).Login(d.cfg.MySQL.For(spec.Account), spec.Policy.Detection)
 		servers := mysql.NewServers(cmp.Or(adapter, d.servers[spec.Account]), nil)
 		defer servers.Close()
-		route.Writer, _ = kind.DirectWrites(assess.Of(&c))
+		route.Writer, _ = explain.DirectWrites(assess.Of(&c))
 		facts := e.Expected(route)
 		facts.Observed = route.Mode == topology.Observed || (route.Epoch == 0 && spec.Mode == config.Observe)
 		for _, s := range c.Snapshot.Servers {
@@ -278,7 +279,7 @@ func (d *Direct) Override(ctx context.Context, c *assess.Cluster, o topology.Ove
 	}
 	async.Sleep(ctx, 3*proxy.OverrideInterval)
 	if len(route.Servers) == 0 { // the sidecar has stored no route
-		route = diagnosis.DirectRoute(c, cmp.Or(o.Primary, route.Writer))
+		route = decision.DirectRoute(c, cmp.Or(o.Primary, route.Writer))
 	}
 	target := proxy.Target{Admin: d.admin, Hostgroups: d.specs.Clusters[route.Cluster].Hostgroups}
 	if o.Mode == topology.Observed {

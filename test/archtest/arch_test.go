@@ -50,6 +50,11 @@ func TestBrokenRulesAreFound(t *testing.T) {
 			"failover/model/topology/a.go:2:8: failover/model/topology imports mysql",
 		},
 		{
+			"a decision that depends on a text",
+			source{"raft/ledger", "a.go", imports(module + "/failover/explain/catalogue")},
+			"raft/ledger/a.go:2:8: raft/ledger decides, so it must not import failover/explain/catalogue",
+		},
+		{
 			"an adapter's test may use the lab",
 			source{"proxysql", "a_test.go", imports(module+"/test/lab", module+"/proxysql", "go.uber.org/goleak")}, "",
 		},

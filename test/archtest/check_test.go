@@ -79,8 +79,10 @@ func (c *checker) imported(spec *ast.ImportSpec) {
 	switch {
 	case ours && c.test && own == c.pkg:
 	case ours && own == "test/suite" && (c.test || strings.HasPrefix(c.pkg, "test/")):
+	case ours && !c.test && begins(explains, own) && begins(decides, c.pkg) && !begins(explains, c.pkg):
+		c.breaks(spec, "%s decides, so it must not import %s", c.pkg, own)
 	case ours:
-		if !has(c.imports+" "+everywhere, own) && !(c.test && has(c.tests, own)) {
+		if !has(c.imports+" "+everywhere, own) && !(c.test && has(c.tests+" "+everyTest, own)) {
 			c.breaks(spec, "%s imports %s; it may import %s", c.who(), own, c.may())
 		}
 	case strings.Contains(strings.Split(p, "/")[0], "."):

@@ -18,7 +18,7 @@ var rules = []rule{
 	{pkg: "internal/xslices", pure: true},
 	{pkg: "failover/model/topology", pure: true, imports: "failover/model/gtid failover/model/phrase failover/model/reason"},
 	{pkg: "failover/model/policy", pure: true, imports: "failover/model/topology",
-		tests: "failover/explain/diagnosis test/scene"},
+		tests: "failover/hookenv test/scene"},
 	{pkg: "failover/model/reason", pure: true},
 	{pkg: "failover/model/condition", pure: true},
 	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
@@ -43,7 +43,7 @@ var rules = []rule{
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
 	{pkg: "failover/standby", pure: true, imports: model +
-		"failover/assess failover/replication/decision failover/explain/diagnosis " +
+		"failover/assess failover/replication/decision " +
 		"failover/guard", tests: "failover/kind failover/operation failover/routing raft/ledger"},
 	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
@@ -51,18 +51,22 @@ var rules = []rule{
 		pkg:  "failover/explain/diagnosis",
 		pure: true,
 		imports: model + "failover/assess failover/guard failover/replication/plan failover/replication/promotion " +
-			"failover/replication/repair failover/routing",
-		tests: "failover/replication/decision test/scene",
+			"failover/replication/repair failover/routing failover/explain/catalogue failover/replication/decision",
+		tests: "test/scene",
 	},
 	{
 		pkg:  "failover/replication/decision",
 		pure: true,
-		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan " +
+		imports: model + "failover/guard failover/routing failover/assess failover/replication/plan " +
 			"failover/replication/promotion failover/replication/repair failover/replication/moves",
-		tests: "failover/routing test/scene",
+		tests: "failover/explain/diagnosis test/scene",
 	},
+	{pkg: "failover/hookenv", pure: true,
+		imports: model + "failover/assess failover/replication/decision failover/replication/promotion", tests: "test/scene"},
+	{pkg: "failover/explain", pure: true, imports: model + "failover/assess failover/explain/catalogue " +
+		"failover/explain/diagnosis failover/replication/decision failover/replication/plan failover/replication/repair"},
 	{pkg: "failover/kind", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/standby"},
+		imports: model + "failover/assess failover/replication/decision failover/standby"},
 	{pkg: "failover/operation", pure: true,
 		imports: model + "failover/assess failover/replication/decision failover/replication/moves " +
 			"failover/replication/repair failover/routing failover/guard failover/standby",
@@ -103,7 +107,7 @@ var rules = []rule{
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
-	{pkg: "cli/importer", imports: model + "internal/textfile failover/explain/diagnosis cli/setup sidecar/config",
+	{pkg: "cli/importer", imports: model + "internal/textfile failover/hookenv cli/setup sidecar/config",
 		tests: "test/fakeserver gopkg.in/yaml.v3"},
 	{pkg: "kv", imports: "failover/model/topology internal/dial"},
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async internal/dial doctor kv " +
@@ -224,7 +228,7 @@ var rules = []rule{
 	{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
-			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
+			"api/event failover/hookenv failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
 			"internal/consulhttp internal/host internal/process kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 		tests: "test/fakeserver",
@@ -252,9 +256,9 @@ var rules = []rule{
 	},
 	{pkg: "sidecar/leader/cloning", imports: model + "failover/routing internal/async internal/hooks raft/consensus " +
 		"raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner sidecar/leader/survey"},
-	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess failover/explain/diagnosis internal/sample " +
+	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess internal/sample " +
 		"raft/consensus raft/ledger sidecar/config sidecar/monitor sidecar/reporting"},
-	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess failover/explain/diagnosis internal/async " +
+	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess internal/async " +
 		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey"},
 	{pkg: "sidecar/leader/history", imports: model + "github.com/prometheus/client_golang failover/assess " +
 		"failover/explain/diagnosis failover/replication/decision raft/consensus raft/ledger " +
@@ -407,14 +411,21 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
+const model = "failover/model/advice failover/model/gtid failover/model/phrase " +
 	"failover/model/reason failover/model/topology failover/model/policy failover/model failover/model/condition "
+
+// No folder that decides imports the one that explains, whatever its row says.
+const (
+	decides = "failover raft sidecar/leader/discovery sidecar/leader/heartbeat sidecar/leader/hookrun " +
+		"sidecar/leader/recovery sidecar/leader/runner sidecar/lease sidecar/proxy"
+	explains = "failover/explain"
+)
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"
 
 // everyTest is what all test files may import besides.
-const everyTest = "github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"
+const everyTest = "failover/explain github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"
 
 // pureImports is all that a pure package may import of the standard library.
 const pureImports = "bytes cmp encoding encoding/json errors fmt hash/fnv io iter maps math math/bits path " +

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
+	"github.com/remora-ha/remora/failover/replication/plan"
 )
 
 // The types in this file are the parts of the CLI's JSON output that the test reads.
@@ -103,7 +103,7 @@ func (r *run) readRecords(ctx context.Context) (list []record, err error) {
 	for _, rec := range all {
 		x := record{EndedAt: rec.EndedAt, from: r.numberOf(string(rec.Intent.From)), Loss: rec.Loss(), whole: rec}
 		x.Intent.ID, x.Intent.Kind = rec.Intent.ID, string(rec.Intent.Kind)
-		x.Intent.Forced = !catalogue.Waiving(model.Guarantee{Holds: true}, rec.Intent.Waived).Holds
+		x.Intent.Forced = !model.Guarantee{Holds: true}.Waiving(rec.Intent.Waived).Holds
 		if w := rec.Interruption(); w != nil {
 			x.Writes = &outage{From: w.From, To: w.To, AtLeast: w.AtLeast}
 		}

@@ -8,13 +8,12 @@ import (
 	"os"
 	"time"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/endpoints"
 	"github.com/remora-ha/remora/test/lab"
-
-	"github.com/remora-ha/remora/api"
 )
 
 // settling is the wait after the start, because the start costs more than normal operation.
@@ -190,7 +189,7 @@ func found(c *assess.Cluster, dead topology.Addr) bool {
 	if c.Intent != nil && c.Intent.From == dead {
 		return true
 	}
-	for _, f := range decision.Examine(c).Findings {
+	for _, f := range explain.Examine(c).Findings {
 		if f.Server == dead {
 			return true
 		}

@@ -2,7 +2,7 @@
 // a plan on them:
 //
 //	b := scene.Primary("a").Replica("b", scene.Lag(3*time.Second)).Kill("a")
-//	verdict := decision.Examine(b.Assessed())
+//	verdict := explain.Examine(b.Assessed())
 //
 // The names of servers are letters: "a" is a:3306 with the server_id 1. All run MariaDB in strict
 // mode, and have the transactions 0-1-100, which a has written. Three sidecars, s1 to s3, observe

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -18,7 +17,7 @@ func (b *Builder) Ask(r model.Request) *Builder { b.Case.Request = &r; return b 
 
 // Begin commits the intent of the decision. There must be one.
 func (b *Builder) Begin() *Builder {
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent == nil {
 		panic("nothing is begun: " + d.Message)
 	}
@@ -143,7 +142,7 @@ func StepsOn(t *testing.T, b *Builder, name string) (steps []model.Step) {
 
 // Commit commits the intent of the decision, if there is one.
 func (b *Builder) Commit() bool {
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent == nil {
 		return false
 	}

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -77,7 +77,7 @@ func Readers(list []topology.Reader) string {
 
 // Decide returns the decision for a case.
 func Decide(b *Builder) model.Decision {
-	return decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	return explain.Examine(b.Assessed()).Decision
 }
 
 // Refused returns the rules of the refusals in a decision.
@@ -92,7 +92,7 @@ func Refused(d model.Decision) []string {
 // Forcing returns the decision for a forced failover. It leaves no request in the case.
 func (b *Builder) Forcing(to topology.Addr) model.Decision {
 	defer func() { b.Case.Request = nil }()
-	return decision.Examine(b.Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true, To: to}).
+	return explain.Examine(b.Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true, To: to}).
 		Assessed()).Decision
 }
 

@@ -22,7 +22,7 @@ var refusals = []model.Problem{
 		Effect:  "Remora fences the old primary, and its open transactions are lost",
 	},
 	{
-		Rule: "anti_flap", IsWaivable: true, KeepsGuarantee: true,
+		Rule: "anti_flap", IsWaivable: true,
 		RefusalTitle: "The last failover was too recent",
 		Meaning: "Within the `anti_flap` period, Remora starts no second failover that could lose transactions, " +
 			"and no fourth failover.",
@@ -85,7 +85,7 @@ var refusals = []model.Problem{
 			"that can follow it",
 	},
 	{
-		Rule: "hook", IsWaivable: true, KeepsGuarantee: true,
+		Rule: "hook", IsWaivable: true,
 		RefusalTitle: "A hook stopped the recovery",
 		Meaning:      "A hook stopped the recovery, or the recovery was no longer needed after the hooks ran.",
 		Remedy: "Check the hook's output with `remora recovery show ID`. To fail over despite the hook, run `remora " +
@@ -147,7 +147,7 @@ var refusals = []model.Problem{
 		Effect: "later writes of that client exist only on the old primary",
 	},
 	{
-		Rule: "primary_downtime", IsWaivable: true, KeepsGuarantee: true,
+		Rule: "primary_downtime", IsWaivable: true,
 		RefusalTitle: "SUBJECT is in downtime",
 		Meaning:      "The primary is in downtime, so Remora does not fail over automatically.",
 		Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
@@ -180,7 +180,7 @@ var refusals = []model.Problem{
 		Remedy:       "Run `remora status` at both sites, and see docs/optional/standby.md.",
 	},
 	{
-		Rule: "sources", IsWaivable: true, KeepsGuarantee: true,
+		Rule: "sources", IsWaivable: true,
 		RefusalTitle: "The primary replicates from an external source",
 		Meaning: "The primary replicates from a server outside the cluster. A switchover would stop that " +
 			"replication.",

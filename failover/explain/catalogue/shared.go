@@ -64,7 +64,7 @@ var shared = []model.Problem{
 		Remedy: "Check that the sidecar is running, and that it can reach the others.",
 	},
 	{
-		Finding: "Paused", Check: "paused", Rule: "paused", IsWaivable: true, KeepsGuarantee: true,
+		Finding: "Paused", Check: "paused", Rule: "paused", IsWaivable: true,
 		RefusalTitle: "Automatic failover is paused",
 		Meaning: "An operator has paused the cluster, so Remora does not start failovers, rejoins or repairs. " +
 			"Routing, fencing and switchovers still work.",
@@ -157,7 +157,7 @@ var shared = []model.Problem{
 		Remedy: "Remove the conflicting setting from ProxySQL. See docs/reference/proxysql.md#conflicts.",
 	},
 	{
-		Finding: "ProxyBehind", Check: "proxy_unreachable", Rule: "proxies", IsWaivable: true, KeepsGuarantee: true,
+		Finding: "ProxyBehind", Check: "proxy_unreachable", Rule: "proxies", IsWaivable: true,
 		RefusalTitle: "A proxy is not ready for the change",
 		Meaning: "ProxySQL has not applied the current routing. ProxySQL may be hung, stopped, fenced or still " +
 			"updating, or its sidecar may have stopped reporting.",

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -43,7 +43,7 @@ func TestTheAnswerNamesAffectedClientsAndACommand(t *testing.T) {
 		"replicas stopped": {blocked, "All clients", "remora replica start b:3306 && remora replica start c:3306"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if w := decision.Examine(tt.b.Assessed()).Writes; w.Affected != tt.affected ||
+			if w := explain.Examine(tt.b.Assessed()).Writes; w.Affected != tt.affected ||
 				scene.Commands(w.Actions) != tt.command {
 				t.Errorf("affected %q, command %q: %+v", w.Affected, scene.Commands(w.Actions), w)
 			}
@@ -90,7 +90,7 @@ func TestSinceWhenClientsCannotWrite(t *testing.T) {
 		})
 	}
 	dead := scene.Primary("a").Replica("b").Kill("a")
-	if w := decision.Examine(assess.Of(&dead.Case)).Writes; !w.Since.Equal(dead.Inst("a").ReadAt) {
+	if w := explain.Examine(assess.Of(&dead.Case)).Writes; !w.Since.Equal(dead.Inst("a").ReadAt) {
 		t.Errorf("a new leader says %s, the last reading is from %s", w.Since, dead.Inst("a").ReadAt)
 	}
 }
@@ -103,13 +103,13 @@ func TestSummary(t *testing.T) {
 		"ProxySQL on s2 is not running": scene.Primary("a").Replica("b").Replica("c").
 			Proxy("s2", func(p *topology.Proxy) { p.ProcessEnded = true }),
 	} {
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if got := diagnosis.Summary(v.State, v.Writes, v.Findings, b.Case.Intent); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
 	b := scene.Primary("a").Replica("b").Replica("c").Kill("c")
-	v := decision.Examine(b.Assessed())
+	v := explain.Examine(b.Assessed())
 	got := diagnosis.Summary(v.State, v.Writes, v.Findings, nil)
 	if !strings.Contains(got, "c:3306") || strings.Contains(got, "; ") {
 		t.Errorf("%q", got)

@@ -1,18 +1,17 @@
 package diagnosis_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -62,48 +61,10 @@ func TestAPrimaryThatDoesNotCommit(t *testing.T) {
 			With(func(c *model.Input) { c.Heartbeats.Primary = scene.At("b") }), model.WritesPossible, false, ""},
 	}
 	for _, tt := range tests {
-		v := decision.Examine(tt.b.Assessed())
+		v := explain.Examine(tt.b.Assessed())
 		if v.Writes.Possible != tt.possible || (v.Decision.Intent != nil) != tt.failsOver ||
 			scene.Commands(v.Writes.Actions) != tt.command || strings.HasPrefix(scene.Actions(v.Writes.Actions), "failover") {
 			t.Errorf("%s: %+v\n%s", tt.name, v.Writes, v.Decision.Message)
-		}
-	}
-}
-
-func TestWhatTheLeaderMeasures(t *testing.T) {
-	filter := scene.With(func(st *topology.State) { st.Sources[0].Filters = "do_db=shop" })
-	tests := []struct {
-		name  string
-		b     *scene.Builder
-		write string
-		read  []topology.Addr
-	}{
-		{"usually", scene.Three(), "row", []topology.Addr{scene.At("b"), scene.At("c")}},
-		{"not behind a filter", scene.Primary("a").Replica("b", filter).Replica("c", scene.Under("b")).Replica("d"),
-			"row", []topology.Addr{scene.At("d")}},
-		{"a read-only primary", scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).Replica("b"),
-			"", nil},
-		{"in a recovery", scene.Three().Kill("a").Begin(), "", nil},
-		{"observed", scene.Three().With(func(c *model.Input) { c.Observed = true }), "watch", nil},
-		{"observed, with a lag query", scene.Three().With(func(c *model.Input) {
-			c.Observed, c.Policy.Heartbeat.LagQuery = true, "SELECT 1"
-		}), "watch", []topology.Addr{scene.At("b"), scene.At("c")}},
-		{"turned off", scene.Three().Policy(func(p *policy.Policy) { p.Heartbeat.Interval = 0 }), "", nil},
-		{"paused", scene.Three().With(func(c *model.Input) { c.Paused = &model.Paused{By: "ann"} }), "test", nil},
-		{"a replica refuses rows", scene.Primary("a").Replica("b", scene.Logs("STATEMENT")).OnMySQL(), "test", nil},
-	}
-	for _, tt := range tests {
-		plan, write := diagnosis.PlanHeartbeat(tt.b.Assessed()), ""
-		if plan.Primary != "" {
-			write = "test"
-			if plan.Replicated {
-				write = "row"
-			}
-		} else if plan.Watched != nil {
-			write = "watch"
-		}
-		if write != tt.write || !slices.Equal(assess.Addrs(plan.Replicas), tt.read) {
-			t.Errorf("%s: writes %q and reads %v", tt.name, write, assess.Addrs(plan.Replicas))
 		}
 	}
 }
@@ -143,7 +104,7 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 			model.WritesPossible, "", false},
 	}
 	for _, tt := range tests {
-		v := decision.Examine(tt.b.Assessed())
+		v := explain.Examine(tt.b.Assessed())
 		if v.State == model.StateHealthy || v.Writes.Possible != tt.possible ||
 			scene.Commands(v.Writes.Actions) != tt.command ||
 			diagnosis.GetsReads(tt.b.Assessed(), scene.At("b")) != tt.reads {
@@ -154,14 +115,14 @@ func TestWhatTheProxiesExperience(t *testing.T) {
 
 func TestAnOutsideSourceIsReportedUntilItIsSetUpAgain(t *testing.T) {
 	b := scene.Primary("a", scene.Feeds("x")).Replica("b").Replica("c")
-	if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "PrimaryHasOutsideSource") {
+	if v := explain.Examine(b.Assessed()); !scene.HasFinding(&v, "PrimaryHasOutsideSource") {
 		t.Errorf("before: %v", v.Findings)
 	}
 	last := model.Recovery{Intent: *b.Kill("a").Begin().Case.Intent, Outcome: model.Succeeded, To: scene.At("b")}
 	for want, after := range map[bool]*scene.Builder{true: scene.Primary("b").Replica("c"),
 		false: scene.Primary("b", scene.Feeds("x")).Replica("c")} {
 		scene.EndRecovery(&after.Case, &last)
-		if v := decision.Examine(assess.Of(&after.Case)); scene.HasFinding(&v, "OutsideSourceStopped") != want {
+		if v := explain.Examine(assess.Of(&after.Case)); scene.HasFinding(&v, "OutsideSourceStopped") != want {
 			t.Errorf("afterwards: %v", v.Findings)
 		}
 	}
@@ -179,7 +140,7 @@ func TestWarnings(t *testing.T) {
 		"c:3306 of main is dead":          scene.Three().Kill("c"),
 		"main cannot fail over right now": scene.Primary("a"),
 	} {
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		for _, loss := range v.Next.Losses {
 			v.Warnings = append(v.Warnings, loss.Message)
 		}
@@ -199,7 +160,7 @@ func TestThePrimaryIsComparedWithAllServersForTheAccountsOfClients(t *testing.T)
 			p.Users, p.Failures = []string{"shop"},
 				[]topology.ServerFailure{{Server: scene.At("a"), Writer: true, Shunned: true}}
 		})
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") ||
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "log in as shop") ||
 		!strings.Contains(scene.Actions(w.Actions), "repair_account") {
 		t.Errorf("%+v", w)
 	}
@@ -222,7 +183,7 @@ func TestARefusedUserIsNamedAlthoughNoServerAcceptsIt(t *testing.T) {
 			p.Users = []string{"shop", "web"}
 			p.Failures = []topology.ServerFailure{{Server: scene.At("a"), Writer: true, Shunned: true}}
 		})
-		w := decision.Examine(b.Assessed()).Writes
+		w := explain.Examine(b.Assessed()).Writes
 		if strings.Contains(w.Cause, "log in as shop") != tt.isNamed || !strings.Contains(scene.Actions(w.Actions),
 			tt.remedy) {
 			t.Errorf("%q: %+v", tt.accounts, w)
@@ -245,7 +206,7 @@ func TestWritesAreUnknownIfAFailoverMayHaveLockedOutAUser(t *testing.T) {
 			Proxy("s1", func(p *topology.Proxy) { p.Users = []string{"shop"} }).
 			Last(&model.Recovery{Intent: model.Intent{Kind: model.KindFailover, From: scene.At("c")}, To: scene.At("a"),
 				Outcome: model.Succeeded, EndedAt: scene.Noon})
-		if w := decision.Examine(b.Assessed()).Writes; w.Possible != tt.want {
+		if w := explain.Examine(b.Assessed()).Writes; w.Possible != tt.want {
 			t.Errorf("%+v: %s", tt, w)
 		}
 	}
@@ -268,7 +229,7 @@ func TestANewPrimaryThatRefusesAUserIsReportedBeforeAProxyFails(t *testing.T) {
 			Last(&model.Recovery{Intent: model.Intent{Kind: model.KindFailover, From: scene.At("c"), To: scene.At("a")},
 				To:      scene.At("a"),
 				Outcome: model.Succeeded, EndedAt: scene.Noon.Add(-tt.ago)})
-		if v := decision.Examine(b.Assessed()); v.Writes.Possible != tt.want ||
+		if v := explain.Examine(b.Assessed()); v.Writes.Possible != tt.want ||
 			scene.HasFinding(&v, "ApplicationCannotLogIn") != tt.isFound {
 			t.Errorf("%+v: %s, %v", tt, v.Writes, scene.Codes(b))
 		}
@@ -279,10 +240,7 @@ func TestAStallIsReportedWhileARecoveryStillMovesReplicas(t *testing.T) {
 	b := stalls(scene.Primary("b").Replica("c"), time.Minute, topology.CauseStorage)
 	b.Case.Intent = &model.Intent{Kind: model.KindFailover, From: scene.At("a"), To: scene.At("b"),
 		Epoch: scene.RouteEpoch - 1}
-	if plan := diagnosis.PlanHeartbeat(b.Assessed()); plan.Primary != scene.At("b") || !plan.Replicated {
-		t.Errorf("the leader measures %+v", plan)
-	}
-	if v := decision.Examine(b.Assessed()); v.Writes.Possible != model.WritesImpossible ||
+	if v := explain.Examine(b.Assessed()); v.Writes.Possible != model.WritesImpossible ||
 		scene.HasFinding(&v, "PrimaryCannotCommit") {
 		t.Errorf("%s", v.Writes)
 	}
@@ -304,7 +262,7 @@ func TestTheRemedyIfTheOnlyReplicaReceivesNothing(t *testing.T) {
 				st.LogGap = gtid.MustParse(tt.gap)
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(tt.waited)
 			})
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if w := v.Writes; scene.Commands(w.Actions) != tt.command ||
 			scene.HasFinding(&v, "SourceHasPurged") != (tt.gap != "") {
 			t.Errorf("%s: %+v", tt.name, w)

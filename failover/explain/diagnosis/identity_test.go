@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -43,7 +43,7 @@ func TestAReplacedPrimaryIsNotCalledDead(t *testing.T) {
 	for uuid, advisesID := range map[string]bool{"": true, "u": false} {
 		b := scene.Primary("a").Replica("b").Replica("c").Kill("a").Replaced("a").Replaced("b").Replaced("c")
 		b.Inst("a").Identity = topology.Identity{ServerID: 3, ServerUUID: uuid}
-		w := decision.Examine(b.Assessed()).Writes
+		w := explain.Examine(b.Assessed()).Writes
 		if !strings.HasPrefix(w.Cause, "An unexpected server") || strings.Contains(scene.Actions(w.Actions),
 			"start_server") ||
 			strings.Contains(scene.ActionText(w.Actions), "server_id was 3") != advisesID ||

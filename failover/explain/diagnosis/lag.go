@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 )
 
@@ -56,32 +56,13 @@ func whyLagging(c *assess.Cluster, s *assess.Server) *reason.Reason {
 		sentences = append(sentences, fmt.Sprintf("It applies %.0f transactions a second, and receives %.0f.", t.ApplyRate,
 			t.ReceiveRate))
 	}
-	if n := tooFewAppliers(c, s); n > 0 {
+	if n := decision.TooFewAppliers(c, s); n > 0 {
 		sentences = append(sentences, fmt.Sprintf("It has only %s.", phrase.Count(n, "applier thread")))
 	}
 	if why := c.BlockageOf(s.Addr).DescribeApplier(); why != nil {
 		sentences = append(sentences, why.String())
 	}
 	return reason.If(len(sentences) > 0, "%s", strings.Join(sentences, " "))
-}
-
-// tooFewAppliers returns the number of applier threads if more of them could help; otherwise 0.
-func tooFewAppliers(c *assess.Cluster, s *assess.Server) int {
-	t, b := c.LastTest(s.Addr), c.BlockageOf(s.Addr)
-	hasOtherCause := !s.ApplyTime().IsMeasured || (b != nil && (b.IsLocked || b.LacksPrimaryKey))
-	if t == nil || hasOtherCause || t.Preflight.Appliers >= model.AdvisedAppliers {
-		return 0
-	}
-	return t.Preflight.Appliers
-}
-
-// canAddAppliers reports whether the doctor's fix could help, and the guard would allow it.
-func canAddAppliers(c *assess.Cluster, s *assess.Server) bool {
-	if tooFewAppliers(c, s) == 0 {
-		return false
-	}
-	_, no := guard.Check(c, model.Step{Kind: model.ConfigureApplier, Target: s.Addr}, guard.Consent{})
-	return no == nil
 }
 
 // reduceLag proposes what to do about the known reason for the lag of a replica.
@@ -93,20 +74,8 @@ func reduceLag(c *assess.Cluster, h hit) []advice.Action {
 		return []advice.Action{findLock(s.Addr)}
 	case s.SilentFor() != nil:
 		return []advice.Action{repairConnection(c, s, s.Channel())}
-	case canAddAppliers(c, s):
+	case decision.CanAddAppliers(c, s):
 		return []advice.Action{advice.AddAppliers.On(s.Addr)}
 	}
 	return []advice.Action{read(lagPage, h.server).Saying("if the lag does not fall, look for its cause")}
-}
-
-// RemedyForLag describes in a clause how a replica that makes progress can become faster.
-func RemedyForLag(c *assess.Cluster, s *assess.Server) string {
-	const otherwise = "try again when clients write less"
-	if b := c.BlockageOf(s.Addr); b != nil && b.LacksPrimaryKey {
-		return fmt.Sprintf("add a primary key to table %s, or %s", b.Table, otherwise)
-	}
-	if canAddAppliers(c, s) {
-		return fmt.Sprintf("give it more applier threads with `remora doctor %s --fix`, or %s", c.Snapshot.Cluster, otherwise)
-	}
-	return otherwise
 }

@@ -26,7 +26,6 @@ const (
 	relayLogPage    = "docs/on-call/replication.md#apply-a-relay-log"
 	missingRowsPage = "docs/on-call/replication.md#missing-rows"
 	emergencyPage   = "docs/on-call/emergency.md"
-	hungProxyPage   = emergencyPage + "#a-proxysql-that-does-not-answer"
 	takeoverPage    = "docs/optional/standby.md#take-over"
 	unappliedPage   = "docs/optional/standby.md#an-unapplied-relay-log"
 	repairPage      = "docs/reference/messages.md#repairfailing"

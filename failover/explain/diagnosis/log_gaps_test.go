@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -18,7 +18,7 @@ func TestTheStatusExplainsTheServerThatIsClosestToAPromotion(t *testing.T) {
 			Replica(unfit, scene.Has("0-1-100", "0-1-60"), scene.With(func(st *topology.State) { st.LogBin = false })).
 			SemiSync(1).Kill("a").With(scene.LogsStartAt(fit, "0-1-90"))
 		scene.Source(b.Inst(unfit)).SQL = topology.ThreadNo
-		if w := decision.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.ActionText(w.Actions),
+		if w := explain.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.ActionText(w.Actions),
 			"Start only the SQL thread on "+unfit) {
 			t.Errorf("%+v", w)
 		}
@@ -29,12 +29,12 @@ func TestAFailoverThatWaitsForARelayLogSaysSo(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c", scene.Has("0-1-100", "0-1-60")).SemiSync(1).Kill("a").
 		With(scene.LogsStartAt("b", "0-1-90")).Rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	scene.Source(b.Inst("c")).SQL = topology.ThreadNo
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions),
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions),
 		"only the SQL thread on c:3306") {
 		t.Errorf("%+v", w)
 	}
 	scene.Delay(time.Hour)(b, b.Inst("c"))
-	if w := decision.Examine(b.Assessed()).Writes; strings.Contains(scene.ActionText(w.Actions), "#a-replica-must-apply") {
+	if w := explain.Examine(b.Assessed()).Writes; strings.Contains(scene.ActionText(w.Actions), "#a-replica-must-apply") {
 		t.Errorf("a delayed replica would not acknowledge: %+v", w)
 	}
 }

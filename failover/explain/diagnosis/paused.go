@@ -7,14 +7,6 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// RecordOf returns the sentence of a refusal for the history.
-func RecordOf(c *assess.Cluster, r model.Refusal) string {
-	if r.Rule == model.RulePaused {
-		return c.Paused.Record(c.Snapshot.Cluster)
-	}
-	return r.Message
-}
-
 // pauseProblems concern clusters in which Remora does nothing on its own.
 var pauseProblems = []Problem{{
 	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -52,7 +52,7 @@ func TestReasonsWhyASourceDoesNotSend(t *testing.T) {
 		if (want == again && steps != again) || (want != again && steps != "") {
 			t.Errorf("%s: repairs are %q", said, steps)
 		}
-		for _, x := range decision.Examine(b.Assessed()).Findings {
+		for _, x := range explain.Examine(b.Assessed()).Findings {
 			if x.Code == "ReplicationBroken" && (want == again) != strings.Contains(x.Message, "Remora is restarting replication") {
 				t.Errorf("%s: %s", said, x.Message)
 			}

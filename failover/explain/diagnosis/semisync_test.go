@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -145,7 +145,7 @@ func TestUnreadableReplicasMayStillAcknowledge(t *testing.T) {
 			s.Waiting, s.Stalled = 1, topology.Duration(stalled)
 		})
 		b.Inst("b").Reach, b.Inst("c").Reach = topology.Stuck, topology.Stuck
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if v.Writes.Possible != want || scene.HasFinding(&v, "NotEnoughValidSemiSyncReplicasStructureWarning") {
 			t.Errorf("after a stall of %v: %s; %v", stalled, v.Writes, v.Findings)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -75,8 +76,8 @@ func StoppedSince(c *assess.Cluster, p model.Possible) time.Time {
 	case !s.All.IsZero():
 		return s.All
 	case in != nil && !c.IsNewRouteCommitted(): // an earlier leader began the recovery
-		if held, _ := WriteInterruption(c); in.LastWritable.IsZero() {
-			return held
+		if in.LastWritable.IsZero() {
+			return c.Snapshot.FirstHeldAfter(in.At)
 		}
 		return c.LocalTime(in.LastWritable)
 	case c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop():
@@ -95,7 +96,7 @@ func Warnings(c *assess.Cluster, v *model.Examination) (list []string) {
 	}
 	if r := v.Readiness; r.Level == model.NotReady && !c.NeedsFailover() {
 		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", c.Snapshot.Cluster,
-			MainObstacle(r.Obstacles)))
+			decision.MainObstacle(r.Obstacles)))
 	}
 	for _, warning := range v.Readiness.Warnings {
 		list = append(list, fmt.Sprintf("%s: %s.", c.Snapshot.Cluster, warning))
@@ -132,7 +133,7 @@ func NextStep(c *assess.Cluster, v *model.Examination, advise Adviser) (next mod
 	case review != nil:
 		next.Actions = advise(c, review)
 	case v.Readiness.Level == model.NotReady && len(obstacles) > 0:
-		no := MainReason(obstacles)
+		no := decision.MainReason(obstacles)
 		next.Cause, next.Actions = phrase.Sentence(no.Message), advise(c, []advice.Action{actionOf(no)})
 	case v.State == model.StateMaintenance:
 		next.Actions = advise(c, []advice.Action{awaitWork(c)})
@@ -164,12 +165,4 @@ func describeGroup(x model.Finding, findings []model.Finding) string {
 		}
 	}
 	return phrase.Sentence(x.Message) + phrase.When(len(others) > 0, " This also affects %s.", phrase.List(others))
-}
-
-// MainObstacle describes the most useful of the reasons against a failover.
-func MainObstacle(list []model.Refusal) string {
-	if MainReason(list).Rule == model.RuleAntiFlap { // this follows every failover; the refusal has the details
-		return "the last failover was too recent"
-	}
-	return MainReason(list).Message
 }

@@ -3,10 +3,10 @@ package diagnosis_test
 import (
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -45,7 +45,7 @@ func TestEachClusterHasOneState(t *testing.T) {
 		{"no primary yet", unadopted, model.StateUnadopted},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if v := decision.Examine(tt.b.Assessed()); v.State != tt.want {
+			if v := explain.Examine(tt.b.Assessed()); v.State != tt.want {
 				t.Errorf("got %s, want %s; findings %+v", v.State, tt.want, v.Findings)
 			}
 		})

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -52,7 +52,7 @@ func TestACommitEndsTheLockOfAnEarlierTest(t *testing.T) {
 }
 
 func TestPlannedWorkNeedsNoRepair(t *testing.T) {
-	v := decision.Examine(scene.Three().Downtime("b").Kill("b").Assessed())
+	v := explain.Examine(scene.Three().Downtime("b").Kill("b").Assessed())
 	if v.State != model.StateMaintenance || v.Next.Work == "" {
 		t.Errorf("the state is %s, and the work %q", v.State, v.Next.Work)
 	}
@@ -61,7 +61,7 @@ func TestPlannedWorkNeedsNoRepair(t *testing.T) {
 			t.Errorf("the advice is %s", a)
 		}
 	}
-	if v := decision.Examine(scene.Three().Downtime("b").Kill("b", "c").Assessed()); v.State != model.StateDegraded {
+	if v := explain.Examine(scene.Three().Downtime("b").Kill("b", "c").Assessed()); v.State != model.StateDegraded {
 		t.Errorf("beside a dead server the state is %s", v.State)
 	}
 }
@@ -69,14 +69,14 @@ func TestPlannedWorkNeedsNoRepair(t *testing.T) {
 func TestAForeignHolderOfTheLeadersLockIsReported(t *testing.T) {
 	b := scene.Three().Tested("b", model.ServerTest{LockHolder: &model.ServerSession{ID: 7,
 		Description: "session 7"}})
-	if v := decision.Examine(b.Assessed()); !scene.HasFinding(&v, "LeaderLockTaken") {
+	if v := explain.Examine(b.Assessed()); !scene.HasFinding(&v, "LeaderLockTaken") {
 		t.Errorf("%+v", v.Findings)
 	}
 }
 
 func TestALaterReadingOfAReplicaShowsNoLoss(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-101", "0-1-90"), scene.SQLError("duplicate key")).Replica("c")
-	for _, x := range decision.Examine(b.Assessed()).Findings {
+	for _, x := range explain.Examine(b.Assessed()).Findings {
 		if text := scene.ActionText(x.Actions); strings.Contains(text, "has lost") {
 			t.Error(text)
 		}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -26,7 +26,7 @@ func TestAStrangerIsReported(t *testing.T) {
 		"a member without an address":   {scene.WithReplicaList(1, "b"), "[]"},
 		"a member under its IP address": {scene.WithReplicaList(0, "b", "x"), "[]"},
 	} {
-		v := decision.Examine(tt.b.Assessed())
+		v := explain.Examine(tt.b.Assessed())
 		got := fmt.Sprint(xslices.Map(v.Findings, func(f model.Finding) model.Code { return f.Code }))
 		if got != tt.want || len(v.Repairs) > 0 {
 			t.Errorf("%s: the findings are %s, and the repairs %v", name, got, v.Repairs)

@@ -13,32 +13,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/replication/repair"
-	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/internal/xslices"
 )
-
-// NewID returns the ID of the next recovery.
-func NewID(c *assess.Cluster) string {
-	return cmp.Or(c.NextID, fmt.Sprintf("%s-%d", c.Snapshot.Cluster, c.Snapshot.Route.Epoch))
-}
-
-// NoRoute returns the reason why a cluster has no primary yet.
-func NoRoute(c *assess.Cluster) model.Refusal {
-	r := model.Refusal{
-		Rule:   "route",
-		Remedy: "make sure that exactly one server is writable and that the others replicate from it",
-	}
-	route, refusal := routing.Adopt(c)
-	if refusal != nil {
-		r.Message, r.Remedy, r.Action = refusal.Message, refusal.Remedy, refusal.Action
-	} else {
-		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
-		r.Action = new(advice.Wait.Now())
-	}
-	return r
-}
 
 // Possibilities are all values of Possible.
 var Possibilities = []model.Possible{model.WritesPossible, model.WritesPartly, model.WritesImpossible,
@@ -114,7 +93,7 @@ func explainWrites(c *assess.Cluster) model.Writes {
 // writesWithoutRoute is the answer for a cluster whose primary Remora does not know. Remora does
 // not change its proxies, so they may still send writes to a server.
 func writesWithoutRoute(c *assess.Cluster) model.Writes {
-	r := NoRoute(c)
+	r := decision.NoRoute(c)
 	w := impossible(phrase.Sentence(r.Message), actionOf(r))
 	if p, ok := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		s := c.Server(c.Resolve(p.Writer))
@@ -231,10 +210,10 @@ func writesWithoutConnections(c *assess.Cluster) model.Writes {
 // automatic failover will start.
 func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	w := model.Writes{Possible: model.WritesImpossible, Cause: describeDeath(c)}
-	if lost := primaryLostTransactions(c); len(lost) > 0 {
-		w.Cause = phrase.Sentence(lost[0].sentence)
+	if lost := decision.PrimaryLostTransactions(c); lost != nil {
+		w.Cause = phrase.Sentence(lost.Message)
 	} else if c.CannotCommit() {
-		w.Cause, w.Causes = phrase.Sentence(DescribeStall(c, c.StallOf())), byStall(c, hit{})
+		w.Cause, w.Causes = phrase.Sentence(decision.DescribeStall(c, c.StallOf())), byStall(c, hit{})
 	} else if view := c.Primary.ReplacedView(); view != nil {
 		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
 			c.PrimaryAddr, view.Error))
@@ -249,7 +228,7 @@ func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	if preparing, isPreparing := withPreparation(c, w, held); isPreparing {
 		return preparing
 	}
-	first := MainReason(held)
+	first := decision.MainReason(held)
 	w.Cause += " Remora will not fail over: " + strings.TrimSuffix(first.Message, ".") + "." + describeKeptTransactions(c, first)
 	w.Actions = actionsInsteadOfFailover(c, first, held)
 	return w
@@ -310,7 +289,7 @@ func startServers(c *assess.Cluster) (list []advice.Action) {
 
 // withUsableCandidate completes the answer if no rule refuses the failover.
 func withUsableCandidate(c *assess.Cluster, w model.Writes) model.Writes {
-	if t := tallyOf(c, c.PrimaryAddr); c.IsDead(c.PrimaryAddr) && t.valid+t.stranded == 0 {
+	if t := c.CountReplicas(c.PrimaryAddr); c.IsDead(c.PrimaryAddr) && t.Valid+t.Stranded == 0 {
 		w.Cause += " Remora will not fail over, because it cannot reach any direct replica to confirm the failure."
 		w.Actions = append(startServers(c), failoverActions(c)...)
 		return w
@@ -318,24 +297,6 @@ func withUsableCandidate(c *assess.Cluster, w model.Writes) model.Writes {
 	w.Cause += " Remora is failing over."
 	w.Actions = []advice.Action{advice.Wait.Now().Saying("writes return when the failover has ended")}
 	return w
-}
-
-// MainReason returns the most useful of several refusals.
-func MainReason(held []model.Refusal) model.Refusal {
-	if held[0].Rule == model.RuleAntiFlap && len(held) > 1 { // an acknowledgement alone would not help
-		return MainReason(held[1:])
-	}
-	if held[0].Rule != model.RuleNoCandidate || len(held) == 1 {
-		return held[0]
-	}
-	// A server that lacks only semi-sync replicas is closest to a promotion without force.
-	for _, r := range held[1:] {
-		isOther := func(o model.Refusal) bool { return o.Subject == r.Subject && o.Rule != r.Rule }
-		if r.Rule == model.RuleTooFewReplicas && !slices.ContainsFunc(held, isOther) {
-			return r
-		}
-	}
-	return held[1] // why the first server is not fit
 }
 
 // isOfSemiSync reports whether a failover is refused because semi-sync replicas are missing.
@@ -364,7 +325,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
-			c.PrimaryAddr, ReceiversWords(c.Receivers(c.PrimaryAddr)))
+			c.PrimaryAddr, decision.ReceiversWords(c.Receivers(c.PrimaryAddr)))
 		w.Actions = append([]advice.Action{checkNetwork("an application host", c.PrimaryAddr)}, lastResort(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Partial:
 		w.Cause = fmt.Sprintf("Primary %s is unreachable from %s, and the other sidecars have not checked it recently.",
@@ -409,17 +370,9 @@ func lastResort(c *assess.Cluster) []advice.Action {
 	return failoverActions(c)
 }
 
-// HeldBack returns the reasons that prevent an automatic failover, whether the primary is dead or
-// not.
+// HeldBack returns [decision.FailoverBlockers] with their titles and commands.
 func HeldBack(c *assess.Cluster) []model.Refusal {
-	if c.PrimaryAddr == "" || c.Intent != nil {
-		return nil
-	}
-	list := promotion.FailoverGuards(c)
-	q := promotion.Criteria{Kind: model.KindFailover}
-	if ch := promotion.Choose(c, q); !ch.Wait {
-		list = append(list, ch.Refusals...)
-	}
+	list := decision.FailoverBlockers(c)
 	catalogue.CompleteRefusals(c.Snapshot.Cluster, list)
 	return list
 }

@@ -14,12 +14,13 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// The functions of this package only propose actions. decision.Examine drops those that Remora
+// The functions of this package only propose actions. explain.Examine drops those that Remora
 // would refuse, and sorts the others.
 
 // writesDuringRecovery is the answer while the proxies hold writes for the open recovery.
@@ -46,9 +47,9 @@ func writesDuringRecovery(c *assess.Cluster) model.Writes {
 			actions = append(actions, repairConnection(c, to, x))
 		}
 	}
-	if server := Applying(c, stages[0]); server != nil {
+	if server := decision.Applying(c, stages[0]); server != nil {
 		wait := advice.Wait.On(server.Addr).Saying("writes return by themselves when %s has applied its relay log", server.Addr)
-		wait.Progress = ProgressOf(c, server)
+		wait.Progress = decision.ProgressOf(c, server)
 		return impossible(cause, slices.Concat(actions, lockActions(c.BlockageOf(server.Addr)), []advice.Action{wait},
 			cancelActions(c))...)
 	}
@@ -113,33 +114,6 @@ func cancelActions(c *assess.Cluster) []advice.Action {
 	return []advice.Action{advice.CancelRecovery.On(c.PrimaryAddr)}
 }
 
-// Applying returns the server whose running applier a stage waits for; nil if there is none.
-func Applying(c *assess.Cluster, stage model.Stage) *assess.Server {
-	for _, step := range stage {
-		s := c.Server(step.Target)
-		hasFailed := func(t model.Attempt) bool { return t.AppliesTo(step) && !t.IsTimeout }
-		waitsForApplier := (step.Kind == model.ApplyRelayLog || step.Kind == model.CatchUp) && !step.OnlyWaits
-		if !waitsForApplier || slices.ContainsFunc(c.Attempts.Failing(), hasFailed) {
-			continue
-		}
-		applierRuns := s.Fresh() && s.Channel() != nil && s.Channel().SQL == topology.ThreadYes
-		if applierRuns && s.Unapplied() > 0 {
-			return s
-		}
-	}
-	return nil
-}
-
-// ProgressOf returns how much of its relay log a server has applied during the open recovery.
-func ProgressOf(c *assess.Cluster, s *assess.Server) *advice.Progress {
-	p := advice.Progress{Total: max(c.FirstSeen.Backlog[s.Addr], s.Unapplied())}
-	p.Done = p.Total - s.Unapplied()
-	if t := s.ApplyTime(); t.IsMeasured {
-		p.Left = topology.Duration(t.Usual.Truncate(time.Second) + time.Second)
-	}
-	return &p
-}
-
 // lockActions proposes how to end the wait for a lock; nothing if Remora cannot name a session.
 func lockActions(b *model.Blockage) (list []advice.Action) {
 	if b == nil || !b.IsLocked {
@@ -195,7 +169,7 @@ func withoutCandidate(c *assess.Cluster, refusals []model.Refusal) []advice.Acti
 	case len(forced) > 0: // the primary has lost transactions
 		return forced
 	case len(repairs) == 0:
-		repairs = []advice.Action{actionOf(MainReason(refusals))}
+		repairs = []advice.Action{actionOf(decision.MainReason(refusals))}
 	}
 	return append(repairs, read(missingRowsPage, c.PrimaryAddr).Saying("look for a backup that has the lost transactions"),
 		advice.ForceWritable.On(c.PrimaryAddr))
@@ -356,26 +330,14 @@ func BlockingProxyActions(c *assess.Cluster) (list []advice.Action) {
 // WhyProxyBlocks returns the reason why a proxy does not send writes to the primary, or may not,
 // and proposes what to do. The cause is nil if it does.
 func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, _ []advice.Action) {
+	if cause, actions := decision.WhyProxyIsDown(p); cause != nil {
+		return cause, actions
+	}
 	because := func(format string, actions ...advice.Action) (*reason.Reason, []advice.Action) {
 		return reason.New(strings.Replace(format, "NODE", p.Node, 1)), actions
 	}
 	failure := strings.TrimSuffix(p.Error, ".")
 	switch {
-	case p.Absent: // with their old data, two such nodes would form a second fleet
-		return because("NODE has not joined since the fleet was recovered.", readAt(emergencyPage+"#recover-a-fleet", p.Node).
-			Saying("do not start the sidecar on %s with its old data", p.Node))
-	case p.ProcessEnded:
-		return because("ProxySQL on NODE is not running.", advice.StartProxy.At(p.Node))
-	case p.CutoffMethod != "":
-		return because("ProxySQL on NODE stopped responding, so Remora fenced it.", advice.RestartProxy.At(p.Node))
-	case p.NeverReached:
-		return because("ProxySQL on NODE is not responding: "+failure+".", advice.StartProxy.At(p.Node).
-			Saying("if it is running, correct proxysql.admin in the sidecar configuration on that host"))
-	case p.Hung:
-		return because("The admin interface of ProxySQL on NODE is not responding, so Remora cannot tell whether that proxy "+
-			"serves clients.", readAt(hungProxyPage, p.Node).Saying("send a query through ProxySQL on %s. If it "+
-			"succeeds, only the admin interface is slow", p.Node),
-			advice.RestartProxy.At(p.Node).Saying("do this only if the query fails"))
 	case p.LeaseExpired && p.SidecarProblem != "":
 		return reason.New(phrase.Sentence(p.DescribeProblem())), []advice.Action{readAt(emergencyPage+"#damaged-files", p.Node).
 			Saying("check data_dir and its disk on %s", p.Node)}

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -59,7 +60,7 @@ func preparations(c *assess.Cluster, s *assess.Server) []model.Step {
 
 // withPreparation completes the answer if Remora is removing the obstacle itself.
 func withPreparation(c *assess.Cluster, w model.Writes, held []model.Refusal) (_ model.Writes, isPreparing bool) {
-	first := MainReason(held)
+	first := decision.MainReason(held)
 	hasOtherObstacle := slices.ContainsFunc(held, func(no model.Refusal) bool {
 		isOfOtherServer := no.Subject != "" && no.Subject != first.Subject && no.Subject != c.PrimaryAddr
 		return !isOfOtherServer && no.Rule != model.RuleNoCandidate && no.Rule != model.RuleTooFewReplicas

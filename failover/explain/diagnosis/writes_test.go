@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -130,7 +130,7 @@ func TestWrites(t *testing.T) {
 			"The failover from a:3306 to b:3306 is in progress", "wait"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := decision.Examine(tt.b.Assessed()).Writes
+			w := explain.Examine(tt.b.Assessed()).Writes
 			if w.Possible != tt.want || !strings.Contains(w.Cause, tt.cause) || scene.Actions(w.Actions) != tt.action {
 				t.Errorf("%q; %s, %s", scene.Actions(w.Actions), w.Possible, w.Cause)
 			}
@@ -156,7 +156,7 @@ func TestWritesNeedAProxyButNotEveryAgent(t *testing.T) {
 	} {
 		b := scene.Primary("a").Replica("b")
 		b.Case.NeedsProxy, b.Case.Snapshot.Proxies = c.needsProxy, c.proxies
-		if got := decision.Examine(b.Assessed()).Writes; got.Possible != c.want {
+		if got := explain.Examine(b.Assessed()).Writes; got.Possible != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -209,7 +209,7 @@ func TestAnOutageIsUnknownWhileASilentProxyCanKeepItsRoute(t *testing.T) {
 
 func TestAHungProxyWithoutItsSidecarNeedsAConfirmation(t *testing.T) {
 	b := scene.Three().Kill("a").Begin().Proxy("s2", func(p *topology.Proxy) { p.Hung, p.Silent, p.Epoch = true, true, 0 })
-	if got := scene.Actions(decision.Examine(b.Assessed()).Writes.Actions); strings.Count(got, "confirm_fenced s2") != 1 {
+	if got := scene.Actions(explain.Examine(b.Assessed()).Writes.Actions); strings.Count(got, "confirm_fenced s2") != 1 {
 		t.Errorf("the advice is %s", got)
 	}
 }

@@ -293,3 +293,6 @@ func Default() Policy {
 func (p *Policy) ToleratesErrant() bool {
 	return p.Errant == ErrantTolerate || p.GTID == GTIDLastExecuted || p.GTID == GTIDDeclarative
 }
+
+// LagLimit is the lag from which a replica is unfit for a promotion or for reads.
+func (p *Policy) LagLimit() time.Duration { return min(p.Lag.Max, p.Readers.MaxLag).D() }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model/policy"
 )
 
@@ -75,7 +75,7 @@ func TestHooksAreValidated(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := policy.Default()
 			tt.change(&p.Hooks)
-			err := diagnosis.ValidatePolicy(&p)
+			err := hookenv.ValidatePolicy(&p)
 			if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("got %v\nwant %s", err, tt.want)
 			}

@@ -354,6 +354,16 @@ func (s *Snapshot) WasFencedBefore(t time.Time, epoch uint64) bool {
 	})
 }
 
+// FirstHeldAfter returns when the first proxy stopped sending writes after a time; zero if none has.
+func (s *Snapshot) FirstHeldAfter(t time.Time) (first time.Time) {
+	for _, p := range s.Proxies {
+		if p.WritesHeldAt.After(t) && (first.IsZero() || p.WritesHeldAt.Before(first)) {
+			first = p.WritesHeldAt
+		}
+	}
+	return first
+}
+
 // Server returns the server with an address; nil if there is none.
 func (s *Snapshot) Server(a Addr) *Server {
 	// slices.BinarySearchFunc would copy each server that it compares.

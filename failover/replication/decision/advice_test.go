@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -62,7 +63,7 @@ func TestTheNextStep(t *testing.T) {
 				st.Sources[0].Delay = topology.Duration(time.Hour)
 			})), model.StateHealthy, ""},
 	} {
-		if v := decision.Examine(tt.b.Assessed()); v.State != tt.state || scene.Actions(v.Next.Actions) != tt.want {
+		if v := explain.Examine(tt.b.Assessed()); v.State != tt.state || scene.Actions(v.Next.Actions) != tt.want {
 			t.Errorf("%s: %s, %q: %s", name, v.State, scene.Actions(v.Next.Actions), v.Next.Cause)
 		}
 	}
@@ -78,7 +79,7 @@ func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
 		st.Applier = topology.Applier{BehindFor: topology.Duration(10 * time.Second), ApplyRate: 2}
 	})
 	b.Case.FirstSeen.Backlog = map[topology.Addr]uint64{scene.At("b"): 50}
-	v := decision.Examine(b.Assessed())
+	v := explain.Examine(b.Assessed())
 	if scene.Actions(v.Next.Actions) != "wait b:3306" || scene.HasFinding(&v, "ReplicationBroken") {
 		t.Fatalf("%+v\n%+v", v.Next, v.Findings)
 	}
@@ -86,7 +87,7 @@ func TestAWaitForTheApplierIsNoFailure(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	b.Inst("b").State.Applier.StalledFor = topology.Duration(9 * time.Second)
-	if p := decision.Examine(b.Assessed()).Next.Actions[0].Progress; p.Left != 0 {
+	if p := explain.Examine(b.Assessed()).Next.Actions[0].Progress; p.Left != 0 {
 		t.Errorf("the end of one long transaction cannot be estimated: %+v", p)
 	}
 }
@@ -99,7 +100,7 @@ func TestNoFindingAdvisesToReplaceTheOnlyCopy(t *testing.T) {
 		src := scene.Source(b.Inst(name))
 		src.IO, src.IOErrno, src.IOError = topology.ThreadNo, 1236, "the position is not in the log"
 	}
-	for _, x := range decision.Examine(b.Assessed()).Findings {
+	for _, x := range explain.Examine(b.Assessed()).Findings {
 		if got := scene.Actions(x.Actions); strings.Contains(got, "clone") ||
 			strings.Contains(scene.ActionText(x.Actions), "clon") {
 			t.Errorf("%s: %s", x.Code, scene.ActionText(x.Actions))
@@ -113,7 +114,7 @@ func TestAllAdviceCanBeFollowed(t *testing.T) {
 		b := scene.DrawCase(t)
 		b.Case.Request, b.Inst("a").State.ReadOnly = nil, scene.OneOf(t, "read-only", false, false, true)
 		c := b.Assessed()
-		v := decision.Examine(c)
+		v := explain.Examine(c)
 		lists := append(xslices.Map(v.Findings, func(x model.Finding) []advice.Action { return x.Actions }),
 			v.Next.Actions)
 		for _, list := range lists {
@@ -142,7 +143,7 @@ func TestAReadOnlyPrimaryIsNamedOnlyIfItHasEverything(t *testing.T) {
 		"a replica is down":  {scene.Primary("a", readOnly).Replica("b").Replica("c").Kill("c"), ""},
 	} {
 		c.b.Case.Snapshot.Route = topology.Route{}
-		if w := decision.Examine(assess.Of(&c.b.Case)).Writes; scene.Commands(w.Actions) != c.command {
+		if w := explain.Examine(assess.Of(&c.b.Case)).Writes; scene.Commands(w.Actions) != c.command {
 			t.Errorf("%s: %q", name, scene.Commands(w.Actions))
 		}
 	}
@@ -152,7 +153,7 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 	b := scene.Primary("b").Replica("a").Replica("c").Replica("d").Kill("a", "d").
 		Last(&model.Recovery{Outcome: model.Succeeded, Intent: model.Intent{Kind: model.KindFailover, From: scene.At("a")}})
 	remedies := map[topology.Addr]string{}
-	for _, x := range decision.Examine(b.Assessed()).Findings {
+	for _, x := range explain.Examine(b.Assessed()).Findings {
 		if x.Code == "ReplicaDead" {
 			remedies[x.Server] = scene.ActionText(x.Actions)
 		}
@@ -166,7 +167,7 @@ func TestADeadOldPrimaryHasItsOwnRemedy(t *testing.T) {
 func TestAfterACancellationTheAdviceIsToStartTheLastCopy(t *testing.T) {
 	b := scene.SlowFailover().Replica("c", scene.Has("0-1-50", "0-1-50")).Kill("b")
 	b.Case.Intent.CancelledBy, b.Inst("a").State.Executed = "ann", gtid.MustParse("0-1-50")
-	if first := decision.Examine(b.Assessed()).Next.Actions[0]; first.String() != "start_server b:3306" {
+	if first := explain.Examine(b.Assessed()).Next.Actions[0]; first.String() != "start_server b:3306" {
 		t.Errorf("the first advice is %q", first.Text)
 	}
 }

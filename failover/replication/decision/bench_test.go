@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -16,7 +16,7 @@ func benchmarkExamine(b *testing.B, c *model.Input, wanted bool) {
 	b.ReportAllocs()
 	for b.Loop() {
 		for range clusters {
-			if v := decision.Examine(assess.Of(c)); (v.Decision.Intent != nil) != wanted {
+			if v := explain.Examine(assess.Of(c)); (v.Decision.Intent != nil) != wanted {
 				b.Fatalf("%+v", v.Decision)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -50,7 +51,7 @@ func TestTheTimeOfAFailover(t *testing.T) {
 		"a schema change":              {busy(stalled, stalled), "b", "unknown time", true},
 		"a large transaction waits":    {busy(large, large), "b", "to 31 s): b:3306 must first apply 2 transactions, and some", false},
 	} {
-		v := decision.Examine(tt.cluster.Assessed())
+		v := explain.Examine(tt.cluster.Assessed())
 		if r := v.Readiness; r.Target != scene.At(tt.target) || !strings.Contains(r.Outage.Message, tt.words) {
 			t.Errorf("%s: %s, %s: %s", name, r.Message, r.Target, r.Outage.Message)
 		}
@@ -58,7 +59,7 @@ func TestTheTimeOfAFailover(t *testing.T) {
 			t.Errorf("%s: %v", name, v.Findings)
 		}
 	}
-	next := decision.Examine(busy(slow, slow).Assessed()).Next
+	next := explain.Examine(busy(slow, slow).Assessed()).Next
 	if got := scene.ToJSON(next); !strings.Contains(got, "only 1 applier thread") || !strings.Contains(got, "--fix") {
 		t.Errorf("the cause and the remedy are missing: %s", got)
 	}
@@ -109,7 +110,7 @@ func TestASwitchoverWaitsForItsTarget(t *testing.T) {
 			MayCatchUp: true})
 		since := scene.Noon.Add(-tt.waited)
 		b.Case.Preparation = &model.Preparation{Target: scene.At("b"), Since: since, CheckedAt: since, Backlog: uint64(tt.before)}
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		got := v.Decision.Message
 		if v.Decision.Preparation != nil {
 			got = "waits"
@@ -119,7 +120,7 @@ func TestASwitchoverWaitsForItsTarget(t *testing.T) {
 		}
 		b.Effect(v.Repairs[0])
 		b.Case.Preparation = nil // as for a new leader
-		if got := model.Stage(decision.Examine(b.Paused(time.Hour).Assessed()).Repairs).String(); got != "restore the "+
+		if got := model.Stage(explain.Examine(b.Paused(time.Hour).Assessed()).Repairs).String(); got != "restore the "+
 			"syncing on b:3306" {
 			t.Errorf("%s: the repairs after the wait are %q", name, got)
 		}
@@ -142,7 +143,7 @@ func TestThrottlingStopsIfItDoesNotHelp(t *testing.T) {
 		})
 		since := scene.Noon.Add(-10 * time.Second)
 		b.Case.Preparation = &model.Preparation{Target: scene.At("b"), Since: since, CheckedAt: since, Backlog: 60, ApplyRate: 20}
-		if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil || !strings.Contains(d.Message, tt.want) {
+		if d := explain.Examine(b.Assessed()).Decision; d.Intent != nil || !strings.Contains(d.Message, tt.want) {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
@@ -153,7 +154,7 @@ func TestAThrottledSwitchoverPausesAtOnce(t *testing.T) {
 		b := busy(scene.Applies(0, 20), scene.Applies(60, 20)).
 			Ask(model.Request{ID: "r", Kind: model.KindSwitchover, MayCatchUp: true})
 		b.Case.Preparation = &model.Preparation{Target: scene.At("b"), IsThrottled: isThrottled}
-		if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.Regroups() == isThrottled {
+		if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.Regroups() == isThrottled {
 			t.Errorf("throttled %v: %+v", isThrottled, d)
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -29,7 +29,7 @@ func TestAWrongClockDoesNotChangeTheAntiFlapPeriod(t *testing.T) {
 			if tc.seen != 0 {
 				b.Case.FirstSeen.Ended = scene.Noon.Add(-tc.seen)
 			}
-			d := decision.Examine(b.Assessed()).Decision
+			d := explain.Examine(b.Assessed()).Decision
 			if refused := d.Intent == nil; refused != tc.refused {
 				t.Errorf("%s", d.Message)
 			}
@@ -41,11 +41,11 @@ func TestAHookWithAWrongClockDoesNotDelayAFailover(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Kill("a")
 	b.Case.Stopped = ended(time.Second, model.KindFailover, false)
 	b.Case.Stopped.Intent.From, b.Case.Stopped.Outcome = scene.At("a"), model.Aborted
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent != nil {
 		t.Fatalf("a hook stopped it a second ago: %s", d.Message)
 	}
 	b.Case.Stopped.EndedAt = scene.Noon.Add(24 * time.Hour)
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 		t.Error(d.Message)
 	}
 }

@@ -4,26 +4,22 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
-	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Decide returns the recovery that starts now, or the reasons why none starts. `findings` are the
-// results of Analyze for the same input. While an intent is open, no second recovery starts. The
-// request of an operator has priority over an automatic failover.
-func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
-	d := decideByState(c, findings)
+// Decide returns the recovery that starts now, or the reasons why none starts. While an intent is
+// open, no second recovery starts. The request of an operator has priority over an automatic
+// failover. The message is empty if there is nothing to decide.
+func Decide(c *assess.Cluster) model.Decision {
+	d := decideByState(c)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
 		d.Loss = append(d.Loss, fmt.Sprintf("%s may never receive the errant transactions of %s. "+
 			"Remora will not use such a server for reads or a failover until you clone it", topology.JoinAddrs(in.LackingErrant), in.To))
@@ -31,7 +27,7 @@ func Decide(c *assess.Cluster, findings []model.Finding) model.Decision {
 	return CheckOverrides(c, d)
 }
 
-func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
+func decideByState(c *assess.Cluster) model.Decision {
 	switch {
 	case c.Intent != nil:
 		return decideOpen(c)
@@ -47,21 +43,20 @@ func decideByState(c *assess.Cluster, findings []model.Finding) model.Decision {
 	if o := c.OperatorsChoice(); o != nil && o.Primary != c.PrimaryAddr {
 		return decideOperatorsChoice(c, o)
 	}
-	for _, x := range findings {
-		if x.Server == c.PrimaryAddr && (x.Recovery == model.KindFailover || c.IsDead(c.PrimaryAddr)) {
-			return decideFailover(c, x)
-		}
+	if t := failoverTrigger(c); t != nil {
+		return decideFailover(c, t)
 	}
-	return decideIdle(c, findings)
+	reach := c.Reach(c.PrimaryAddr)
+	return model.Decision{Wait: reach == topology.Down || reach == topology.Partial}
 }
 
 // decideFailover decides about an automatic failover.
-func decideFailover(c *assess.Cluster, why model.Finding) model.Decision {
+func decideFailover(c *assess.Cluster, why *Trigger) model.Decision {
 	q := promotion.CurrentRequest(c)
 	ch := promotion.Choose(c, q)
 	d := model.Decision{Candidates: ch.List(), Wait: ch.Wait}
 	d.Refusals = append(promotion.FailoverGuards(c), ch.Refusals...)
-	if why.Recovery != model.KindFailover && len(d.Refusals) == 0 {
+	if why.HasNoReplica && len(d.Refusals) == 0 {
 		d.Refusals = append(d.Refusals, *model.RefuseServer(c.PrimaryAddr, "reported_only",
 			"the finding %s does not trigger an automatic failover", why.Code).
 			Advising("to replace the primary anyway, run `remora failover %s`", c.Snapshot.Cluster))
@@ -116,7 +111,7 @@ func expectedLoss(c *assess.Cluster, ch *promotion.Choice, refusals []model.Refu
 		return nil
 	}
 	e := c.ExposureOf(ch.Best.Server)
-	e.Guarantee = catalogue.Waiving(e.Guarantee, model.Waived{}.With(refusals...))
+	e.Guarantee = e.Guarantee.Waiving(model.Waived{}.With(refusals...))
 	return ch.ExpectedLoss(e)
 }
 
@@ -177,94 +172,10 @@ func signsOfLife(c *assess.Cluster) string {
 	case c.Primary.Reach == topology.Up:
 		return "it is responding"
 	case len(receivers) > 0:
-		return fmt.Sprintf("%s events from it", diagnosis.ReceiversWords(receivers))
+		return fmt.Sprintf("%s events from it", ReceiversWords(receivers))
 	default:
 		return fmt.Sprintf("the sidecars have not confirmed that it is down (%s)", c.Primary.Reach.Describe())
 	}
-}
-
-// newIntent returns the intent to commit. The ledger sets its epoch.
-func newIntent(c *assess.Cluster, kind model.Kind, ch *promotion.Choice, reason string) *model.Intent {
-	in := &model.Intent{
-		ID: diagnosis.NewID(c), Cluster: c.Snapshot.Cluster, Kind: kind, From: c.PrimaryAddr, To: ch.Best.Addr,
-		Reason: reason, At: c.Snapshot.TakenAt, Guarantee: c.Guarantee(ch.Best.Server),
-		Course: model.Course{LackingErrant: c.LackingErrant(ch.Best.Addr)},
-		Origin: model.Origin{Replicas: diagnosis.ReplicaAddrs(c, c.PrimaryAddr), Stopped: stoppedReplicas(c),
-			Positions: !c.UsesGTID, IsInStandby: c.Site.State == model.SiteStandby,
-			OutsideSources: c.OutsideSources(), Settings: manualSettings(c), Strangers: c.StrangersOf(c.Primary),
-			Risks: c.RisksToRecord()},
-	}
-	if req := c.Request; req != nil {
-		in.Request, in.By, in.Chosen = req.ID, byWhom(req), req.To != ""
-	}
-	if kind == model.KindFailover {
-		in.LastWritable, in.WasUnsynced = lastWritable(c), c.Primary.WasRead() && c.Primary.MayLoseCommits
-		in.WasDead, in.FromBootID = c.IsDead(c.PrimaryAddr), c.Primary.BootID()
-	}
-	if kind == model.KindSwitchover {
-		in.Deadline = c.Snapshot.TakenAt.Add(plan.SwitchoverTimeout(c).D())
-		// A throttled target falls behind again in each opening, so the pause must begin at once.
-		isThrottled := c.Preparation != nil && c.Preparation.IsThrottled
-		if len(ch.Overridden) == 0 && !isThrottled {
-			in.Regroup = plan.Regroup(c, ch.Best.Server)
-		}
-	}
-	return in
-}
-
-// lastWritable returns the last time at which clients could certainly write before the present
-// outage. It is zero if they still can, or if the outage began before this leader could see it.
-func lastWritable(c *assess.Cluster) time.Time { return unlessFenced(c, primaryLastWritable(c)) }
-
-func primaryLastWritable(c *assess.Cluster) time.Time {
-	stopped, lastCommit := c.ObservedWriter.Writes.All, c.SeenCommits().Last
-	hasWorked := !stopped.IsZero() || c.ObservedWriter.Writes.Last.IsNormal()
-	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop()
-	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
-	switch {
-	case !isDead && c.StallOf() == nil && stopped.IsZero():
-		return time.Time{}
-	case isDead && !wasBlocked(c, isMeasured):
-		return c.Primary.ReadAt
-	case isMeasured:
-		return earliest(lastCommit, stopped)
-	case c.StallOf() != nil && hasWorked: // an idle primary has no recent commit
-		return c.StallOf().Since.Add(-c.Policy.Heartbeat.Interval.D())
-	}
-	return stopped
-}
-
-// wasBlocked reports whether writes had already stopped at the last reading of the primary.
-func wasBlocked(c *assess.Cluster, hasHeartbeats bool) bool {
-	stopped, commits := c.ObservedWriter.Writes.All, c.Primary.Commits
-	wasReported := !stopped.IsZero() && stopped.Before(c.Primary.ReadAt)
-	missedHeartbeat := hasHeartbeats && c.Primary.ReadAt.Sub(c.SeenCommits().Last) > 2*c.Policy.Heartbeat.Interval.D()
-	return wasReported || missedHeartbeat || commits.Stalled > 0 || commits.LackReplicas()
-}
-
-// earliest ignores a second time that is zero.
-func earliest(t, other time.Time) time.Time {
-	if !other.IsZero() && other.Before(t) {
-		return other
-	}
-	return t
-}
-
-// RequestReason describes who has asked for a recovery, and why.
-func RequestReason(c *assess.Cluster, isForced bool) string {
-	req := c.Request
-	words := fmt.Sprintf("%s asked for a %s", byWhom(req), req.Kind)
-	if isForced {
-		words = fmt.Sprintf("%s forced a %s", byWhom(req), req.Kind)
-	}
-	return words + phrase.Colon(req.Reason)
-}
-
-func byWhom(req *model.Request) string {
-	if req.By == "" {
-		return "an operator"
-	}
-	return req.By
 }
 
 // RefuseRepeated refuses a request that was already executed.
@@ -290,7 +201,7 @@ func decideOpen(c *assess.Cluster) model.Decision {
 			next = "Remora is recording the result"
 		}
 		next += plan.DescribeFailure(c, stages[0])
-		if s := diagnosis.Applying(c, stages[0]); s != nil { // an attempt that times out is no failure
+		if s := Applying(c, stages[0]); s != nil { // an attempt that times out is no failure
 			next = describeApplying(c, s)
 		}
 	}
@@ -306,81 +217,8 @@ func decideOpen(c *assess.Cluster) model.Decision {
 }
 
 func decideNoRoute(c *assess.Cluster) model.Decision {
-	r := diagnosis.NoRoute(c)
+	r := NoRoute(c)
 	return model.Decision{Message: fmt.Sprintf("%s: %s", c.Snapshot.Cluster, r), Refusals: []model.Refusal{r}}
-}
-
-// countReplicating counts the replicas that follow the primary, and those of them that are running.
-func countReplicating(c *assess.Cluster) (under, running int) {
-	for _, s := range c.Servers {
-		if s.Addr == c.PrimaryAddr || !s.IsReplica() || !c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
-			continue
-		}
-		under++
-		if s.Replicates() {
-			running++
-		}
-	}
-	return under, running
-}
-
-// decideIdle describes a cluster that needs no recovery.
-func decideIdle(c *assess.Cluster, findings []model.Finding) model.Decision {
-	under, running := countReplicating(c)
-	replicate := "is replicating"
-	if running != 1 {
-		replicate = "are replicating"
-	}
-	d := model.Decision{Message: fmt.Sprintf("%s: %s is the primary (epoch %d); %d of %s %s", c.Snapshot.Cluster, c.PrimaryAddr,
-		c.Snapshot.Route.Epoch, running, phrase.Count(under, "replica"), replicate)}
-	w := diagnosis.ClientWrites(c)
-	switch {
-	case !w.Possible.IsNormal():
-		w.Actions = advise(c, w.Actions)
-		d.Message += "; " + w.String()
-	case len(findings) > 0 && findings[0].Priority < diagnosis.Advice:
-		d.Message += "; " + findings[0].Message
-	}
-	d.Wait = slices.ContainsFunc(findings, func(x model.Finding) bool {
-		return x.Problem() == "UnreachableMaster"
-	})
-	if repairs := repair.Repairs(c); len(repairs) > 0 {
-		d.Activity = "repairing: " + model.Stage(repairs).String()
-	} else if d.Wait {
-		d.Activity = "Remora starts no failover until it can confirm the failure"
-	} else if c.Preparation != nil {
-		d.Activity = fmt.Sprintf("letting %s catch up%s", c.Preparation.Target, phrase.When(c.Preparation.IsThrottled,
-			", and slowing down writes for that"))
-	}
-	switch {
-	case d.Activity != "":
-		d.Message += "; " + d.Activity
-	case w.Possible.IsNormal():
-		d.Message += "; nothing to do"
-	}
-	return d
-}
-
-// stoppedReplicas lists the replicas of the primary that are unreadable or have a stopped thread.
-func stoppedReplicas(c *assess.Cluster) []topology.Addr {
-	return assess.Addrs(xslices.Filter(c.DirectReplicas, func(r *assess.Server) bool {
-		src, _ := r.StoppedChannel()
-		return !r.Record.Undo.Has(model.StoppedInRecovery) && (!r.Fresh() || src != nil)
-	}))
-}
-
-// manualSettings returns what a person has set, and a recovery might change.
-func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
-	for _, server := range c.Servers {
-		s := server.Record.Undo.ManualSettings()
-		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || server.Record.Held.Receiver, Applier: server.Record.Held.Applier}
-		s.SemiSync = server == c.Primary && usesOwnSemiSync(c)
-		s.AllowsAdminWrites = server.IsReplica() && !server.IsWritableOrTop() && !server.IsFullyReadOnly()
-		if s != (model.ManualSettings{}) {
-			list = append(list, model.ServerSettings{Server: server.Addr, Settings: s})
-		}
-	}
-	return list
 }
 
 // usesOwnSemiSync reports whether a person has enabled semi-sync on the primary, although the

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -420,7 +421,7 @@ func TestAForcedFailoverRecordsTheOutageBeforeIt(t *testing.T) {
 		Ask(model.Request{Kind: model.KindFailover, Force: true})
 	since := scene.Noon.Add(-time.Minute)
 	b.Case.ObservedWriter.Writes = model.Stopped{Last: model.WritesImpossible, Some: since, All: since}
-	if in := decision.Examine(b.Assessed()).Decision.Intent; !in.LastWritable.Equal(since) {
+	if in := explain.Examine(b.Assessed()).Decision.Intent; !in.LastWritable.Equal(since) {
 		t.Errorf("the outage began at %s", in.LastWritable)
 	}
 }
@@ -441,21 +442,21 @@ func TestAPrimaryThatLostDataIsReplacedByAFailover(t *testing.T) {
 		"a failover left it read-only":   afterRollback(model.KindFailover),
 		"its uptime shows no restart":    quick,
 	} {
-		if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+		if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
 	quick.Inst("a").State.Boot = "clock-1" // only its clock was set back
-	if d := decision.Examine(assess.Of(&quick.Case)).Decision; d.Intent != nil {
+	if d := explain.Examine(assess.Of(&quick.Case)).Decision; d.Intent != nil {
 		t.Errorf("without a restart: %s", d.Message)
 	}
 	b := lost().Ask(model.Request{ID: "r1", Kind: model.KindSwitchover, To: scene.At("b"), Force: true})
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent != nil {
 		t.Errorf("a forced switchover starts: %s", d.Message)
 	}
 	b = lost().Repair(func(r *policy.Repair) { r.ReadOnlyPrimary = policy.ReadOnlyNever }).
 		Change("a", func(st *topology.State) { st.Sources = []topology.Source{{Addr: scene.At("b"), GTID: true}} })
-	if w := decision.Examine(b.Assessed()).Writes; w.Actions[0].Kind != advice.Failover {
+	if w := explain.Examine(b.Assessed()).Writes; w.Actions[0].Kind != advice.Failover {
 		t.Errorf("after a restore from a replica's backup, the advice is %#v", w)
 	}
 }
@@ -484,7 +485,7 @@ func TestADryRunShowsWhyACandidateIsRefused(t *testing.T) {
 	tests["semi_sync_plugin"].SemiSync(1).Inst("b").State.SemiSync.NoSource = true
 	for rule, b := range tests {
 		d := decision.Decide(assess.Of(&b.Ask(model.Request{ID: "r1", Kind: model.KindSwitchover,
-			To: scene.At("b")}).Case), nil)
+			To: scene.At("b")}).Case))
 		i := slices.IndexFunc(d.Refusals, func(r model.Refusal) bool { return r.Rule == rule })
 		if i < 0 {
 			t.Errorf("%s: %s", rule, d.Message)
@@ -514,7 +515,7 @@ func TestAFailoverSaysThatItLeavesAStrangerBehind(t *testing.T) {
 		"it has become a member":        {scene.Primary("b").Replica("x"), false},
 	} {
 		scene.EndRecovery(&tt.b.Case, &last)
-		if v := decision.Examine(tt.b.Assessed()); scene.HasFinding(&v, "UnlistedReplicaLeftBehind") != tt.want {
+		if v := explain.Examine(tt.b.Assessed()); scene.HasFinding(&v, "UnlistedReplicaLeftBehind") != tt.want {
 			t.Errorf("%s: the findings are %v", name, v.Findings)
 		}
 	}

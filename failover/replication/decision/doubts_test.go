@@ -9,11 +9,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -99,12 +99,12 @@ func TestADoubtEndsTheGoodNewsButNotTheGuarantee(t *testing.T) {
 		}
 		return b
 	}
-	v := decision.Examine(cluster("b").Assessed())
+	v := explain.Examine(cluster("b").Assessed())
 	if v.Readiness.Level != model.ReadyWithoutLoss || !scene.HasFinding(&v, "DataInDoubt") {
 		t.Errorf("with a complete replica: %+v, %v", v.Readiness, v.Findings)
 	}
 	b := cluster("b", "c")
-	if r := decision.Examine(b.Assessed()).Readiness; r.Level != model.ReadyWithLoss || !strings.Contains(r.Message, "1032") {
+	if r := explain.Examine(b.Assessed()).Readiness; r.Level != model.ReadyWithLoss || !strings.Contains(r.Message, "1032") {
 		t.Errorf("without one: %+v", r)
 	}
 	b.Kill("a").Begin().Until(t, model.CommitRoute)

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -50,7 +51,7 @@ func drawFault(t *rapid.T, b *scene.Builder, name string) bool {
 	case "step":
 		src.HeartbeatPeriod = topology.Duration(time.Hour)
 		b.Case.Policy.Repair.HeartbeatPeriod = true
-		for _, step := range decision.Examine(b.Assessed()).Repairs {
+		for _, step := range explain.Examine(b.Assessed()).Repairs {
 			if step.Target == scene.At(name) && step.Kind == model.Repoint {
 				failed := model.StepResult{Step: step, Started: scene.Noon, Error: "an error that nobody knows"}
 				b.Case.Attempts = b.Case.Attempts.With(model.OwnerRepair, failed, nil)
@@ -73,7 +74,7 @@ func TestReadyNeedsServersWithoutAnError(t *testing.T) {
 		names := []string{"b", "c", "d", "e"}[:rapid.IntRange(2, 4).Draw(t, "replicas")]
 		b := tested(names...)
 		faulty := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !drawFault(t, b, name) })
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		r, evidence := v.Readiness, strings.Join(v.Readiness.Evidence, "\n")
 		canApply := !slices.ContainsFunc(names, func(name string) bool { return scene.Source(b.Inst(name)).SQLError != "" })
 		if hasEnough := len(names)-len(faulty) >= 2; r.IsReady() != (hasEnough && canApply) {
@@ -109,7 +110,7 @@ func TestReadyNeedsAnAccountThatTheReplicasCanUse(t *testing.T) {
 		changed.Preflight.Replication, changed.Untested = rules, untested
 		isProved := (tls.On || !rules.NeedsTLS) && (tls.Cert != "" || !rules.NeedsCertificate)
 		isProved = isProved && (untested == "" || rules.Hosts == 1)
-		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != isProved {
+		if r := explain.Examine(b.Assessed()).Readiness; r.IsReady() != isProved {
 			t.Fatal(r.Message)
 		}
 	})
@@ -123,7 +124,7 @@ func TestReadyNeedsProxiesThatUseTheRequiredTLS(t *testing.T) {
 				{Name: scene.At("c"), UseSSL: 1}}
 		})
 		testOf(b, "b").TLSAccounts, testOf(b, "c").TLSAccounts = []string{"app"}, []string{"app"}
-		if r := decision.Examine(b.Assessed()).Readiness; r.IsReady() != (useSSL == 1) {
+		if r := explain.Examine(b.Assessed()).Readiness; r.IsReady() != (useSSL == 1) {
 			t.Errorf("use_ssl=%d: %s", useSSL, r.Message)
 		}
 	}
@@ -141,10 +142,10 @@ func TestReadyNeedsOneAgentThatWorks(t *testing.T) {
 		for _, node := range []string{"s2", "s3"} {
 			b.Proxy(node, func(p *topology.Proxy) { p.Agent = true })
 		}
-		if r := decision.Examine(b.Proxy("s2", fault).Assessed()).Readiness; !r.IsReady() {
+		if r := explain.Examine(b.Proxy("s2", fault).Assessed()).Readiness; !r.IsReady() {
 			t.Errorf("%s of one agent: %s", name, r.Message)
 		}
-		if r := decision.Examine(b.Proxy("s3", fault).Assessed()).Readiness; r.IsReady() {
+		if r := explain.Examine(b.Proxy("s3", fault).Assessed()).Readiness; r.IsReady() {
 			t.Errorf("%s of all agents: %s", name, r.Message)
 		}
 	}
@@ -170,7 +171,7 @@ func TestReadyNeedsPasswordsThatTheFuturePrimaryAccepts(t *testing.T) {
 	} {
 		b := tested("b", "c").LogIns("s1", &topology.LoginFailures{}, "s2", &topology.LoginFailures{Applications: c.wrong})
 		b.Proxy("s2", func(p *topology.Proxy) { p.Users = []string{"app"} })
-		r := decision.Examine(b.Assessed()).Readiness
+		r := explain.Examine(b.Assessed()).Readiness
 		if r.IsReady() != (c.target != "") || (r.IsReady() && r.Target != scene.At(c.target)) {
 			t.Errorf("%s: %s, with %s", name, r.Message, r.Target)
 		}
@@ -180,12 +181,12 @@ func TestReadyNeedsPasswordsThatTheFuturePrimaryAccepts(t *testing.T) {
 func TestNobodyIsToldToWaitForAStepThatKeepsFailing(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-90")).Kill("a").Begin()
 	fenced(b)
-	step := decision.Examine(b.Assessed()).Plan[0][0]
+	step := explain.Examine(b.Assessed()).Plan[0][0]
 	for _, ago := range []time.Duration{time.Minute, 0} {
 		failed := model.StepResult{Step: step, Started: scene.Noon.Add(-ago), Error: "an error that nobody knows"}
 		b.Case.Attempts = b.Case.Attempts.With(model.OwnerRecovery, failed, nil)
 	}
-	if text := scene.ActionText(decision.Examine(b.Assessed()).Next.Actions); strings.Contains(text, "Wait") {
+	if text := scene.ActionText(explain.Examine(b.Assessed()).Next.Actions); strings.Contains(text, "Wait") {
 		t.Errorf("%s: %s", step, text)
 	}
 }
@@ -194,11 +195,11 @@ func TestNobodyIsToldToWaitForARepairThatKeepsFailing(t *testing.T) {
 	b := scene.Primary("a", scene.With(func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})).Replica("b")
-	advice := func() string { return scene.ActionText(decision.Examine(b.Assessed()).Writes.Actions) }
+	advice := func() string { return scene.ActionText(explain.Examine(b.Assessed()).Writes.Actions) }
 	if !strings.Contains(advice(), "Wait") {
 		t.Fatalf("before the first attempt: %s", advice())
 	}
-	for _, step := range slices.Repeat(decision.Examine(b.Assessed()).Repairs, 2) {
+	for _, step := range slices.Repeat(explain.Examine(b.Assessed()).Repairs, 2) {
 		failed := model.StepResult{Step: step, Started: scene.Noon, Error: "an error that nobody knows"}
 		b.Case.Attempts = b.Case.Attempts.With(model.OwnerRepair, failed, nil)
 	}
@@ -227,11 +228,11 @@ func TestAFailedApplierIsStartedInAnOutageIfThatIsHarmless(t *testing.T) {
 			scene.FailedBy(0, 1062)(b, b.Inst(replica))
 		}
 		isRetry := func(s model.Step) bool { return s.Retry != model.NoRetry && s.Target == scene.At("b") }
-		if tt.change(b); slices.ContainsFunc(decision.Examine(b.Assessed()).Repairs, isRetry) {
+		if tt.change(b); slices.ContainsFunc(explain.Examine(b.Assessed()).Repairs, isRetry) {
 			t.Errorf("%s: it is retried while the primary works", name)
 		}
 		c := b.Kill("a").Assessed()
-		if got := slices.ContainsFunc(repair.WhilePrimaryIsSuspect(c, decision.Examine(c).Repairs), isRetry); got != tt.want {
+		if got := slices.ContainsFunc(repair.WhilePrimaryIsSuspect(c, explain.Examine(c).Repairs), isRetry); got != tt.want {
 			t.Errorf("%s: the retry is %v", name, got)
 		}
 	}
@@ -244,7 +245,7 @@ func TestAFailedApplierIsStartedIfThePrimaryHasLostTransactions(t *testing.T) {
 		scene.FailedBy(0, 1440)(b, b.Inst(replica))
 	}
 	b.Change("a", scene.RestartedWithout("0-1-90"))
-	if list := decision.Examine(b.Assessed()).Repairs; !slices.ContainsFunc(list, func(s model.Step) bool {
+	if list := explain.Examine(b.Assessed()).Repairs; !slices.ContainsFunc(list, func(s model.Step) bool {
 		return s.Retry != model.NoRetry
 	}) {
 		t.Errorf("the repairs are %v", list)
@@ -253,7 +254,7 @@ func TestAFailedApplierIsStartedIfThePrimaryHasLostTransactions(t *testing.T) {
 
 func TestReadyNeedsAPrimaryThatTheSidecarsReach(t *testing.T) {
 	c := tested("b", "c").Unreachable("a", "s1", "s2", "s3").Assessed()
-	if r := decision.Examine(c).Readiness; c.NeedsFailover() || r.Level != model.ReadinessUnknown {
+	if r := explain.Examine(c).Readiness; c.NeedsFailover() || r.Level != model.ReadinessUnknown {
 		t.Errorf("behind a firewall: %s", r.Message)
 	}
 }
@@ -285,7 +286,7 @@ func TestReplicasThatAgreeAreNotReplaced(t *testing.T) {
 			scene.Has("0-1-100", "0-1-90")(b, b.Inst(name))
 			scene.FailedBy(0, 1062)(b, b.Inst(name))
 		}
-		text := scene.ActionText(decision.Examine(b.Assessed()).Next.Actions)
+		text := scene.ActionText(explain.Examine(b.Assessed()).Next.Actions)
 		if strings.Contains(text, "--clone") != wantsClone || strings.Contains(text, "the one that differs") == wantsClone {
 			t.Errorf("after an error on %s: %s", failed, text)
 		}
@@ -299,7 +300,7 @@ func TestAReplicaThatWasNeverReadBlocksOnlyIfItMayAcknowledge(t *testing.T) {
 		*b.Inst("d") = topology.Server{Addr: scene.At("d"), Reach: topology.Stuck}
 		b.Case.Records = slices.DeleteFunc(b.Case.Records, func(r model.Record) bool { return r.Addr == scene.At("d") })
 		b.Case.Records = scene.RecordsAfter(&b.Case)
-		if d := decision.Examine(b.Kill("a").Assessed()).Decision; (d.Intent != nil) != wantsFailover {
+		if d := explain.Examine(b.Kill("a").Assessed()).Decision; (d.Intent != nil) != wantsFailover {
 			t.Errorf("with %d semi-sync clients: %s", clients, d.Message)
 		}
 	}
@@ -312,7 +313,7 @@ func TestAServerThatAcceptsLoginsIsNotCalledDown(t *testing.T) {
 			v := &b.Inst(name).Views[n]
 			v.Reach, v.Failures, v.AcceptsLogin = topology.TimedOut, 10, true
 		}
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		text := v.Next.Cause + scene.ActionText(v.Next.Actions)
 		for _, x := range v.Findings {
 			text += " " + x.Title + " " + x.Message
@@ -329,7 +330,7 @@ func TestAServerThatAcceptsLoginsIsNotCalledDown(t *testing.T) {
 func TestAProxyThatWasNotReadIsNotCalledClosed(t *testing.T) {
 	for mode, want := range map[topology.Mode]model.Possible{"": model.WritesUnknown, topology.Fenced: model.WritesPartly} {
 		b := tested("b", "c").Proxy("s1", func(p *topology.Proxy) { p.Mode, p.Writer = mode, "" })
-		if w := decision.Examine(b.Assessed()).Writes; w.Possible != want {
+		if w := explain.Examine(b.Assessed()).Writes; w.Possible != want {
 			t.Errorf("with the mode %q: %+v", mode, w)
 		}
 	}

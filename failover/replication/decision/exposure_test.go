@@ -7,10 +7,10 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -63,7 +63,7 @@ func TestTheReadinessTheDryRunAndTheRecordAgree(t *testing.T) {
 		if isAccepted {
 			b.Case.Policy.Exceptions = []policy.Exception{{Condition: f.condition, Name: "*"}}
 		}
-		ready := decision.Examine(b.Assessed()).Readiness
+		ready := explain.Examine(b.Assessed()).Readiness
 		if !ready.IsReady() {
 			return
 		}

@@ -12,10 +12,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -81,7 +81,7 @@ func fenced(b *scene.Builder) *scene.Builder { b.Perform(plan.Remaining(b.Assess
 
 func transcript(c *model.Input) string {
 	var w strings.Builder
-	v := decision.Examine(assess.Of(c))
+	v := explain.Examine(assess.Of(c))
 	for _, l := range topology.Lines(&c.Snapshot) {
 		fmt.Fprintln(&w, l)
 	}

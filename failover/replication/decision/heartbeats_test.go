@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -34,7 +35,7 @@ func TestASwitchoverChecksAccountsAndDirectSessions(t *testing.T) {
 		"privileged_session": {tested(all, model.PrivilegedSession{User: "ghost", Active: true}), unread},
 	} {
 		for _, b := range cases {
-			if d := decision.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || (rule != "" &&
+			if d := explain.Examine(b.Assessed()).Decision; (d.Intent == nil) != (rule != "") || (rule != "" &&
 				d.Refusals[0].Rule != rule) {
 				t.Errorf("want refusal %q: %s", rule, d.Message)
 			}
@@ -47,7 +48,7 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 		b := scene.Three().Change("a", func(st *topology.State) {
 			st.Boot, st.ReadOnly, st.Uptime, st.MayLoseCommits = "2", true, topology.Duration(time.Minute), unsynced
 		})
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		in, _ := decision.OutageOf(b.Assessed(), &v)
 		if (in != nil && (&model.Recovery{Intent: *in}).Loss().HasLoss) != unsynced {
 			t.Errorf("unsynced: %v, the outage is %+v", unsynced, in)
@@ -58,7 +59,7 @@ func TestARestartWithoutSyncedCommitsIsRecordedAsAPossibleLoss(t *testing.T) {
 func TestOnlyOneOfTwoReplicasWithTheSameIDIsMoved(t *testing.T) {
 	b := scene.Three().Replica("d")
 	b.Inst("d").State.ServerID = b.Inst("c").State.ServerID
-	v := decision.Examine(assess.Of(&b.Kill("a").
+	v := explain.Examine(assess.Of(&b.Kill("a").
 		Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")}).Case))
 	moved := slices.DeleteFunc(slices.Concat(v.Plan...), func(s model.Step) bool { return s.Kind != model.Repoint })
 	if len(moved) != 1 {
@@ -75,12 +76,12 @@ func TestNoFailoverIsAdvisedToAServerThatLacksADatabase(t *testing.T) {
 			{Server: scene.At("b"), Databases: []string{"mysql"}},
 		}
 		lacks := `b:3306 lacks "admin" and "shop" of the databases on ` + holder
-		if got := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
+		if got := explain.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(got.Actions), lacks) ||
 			!strings.HasSuffix(scene.Actions(got.Actions), "read b:3306") {
 			t.Errorf("%s has it: %+v", holder, got)
 		}
 		b.Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})
-		if loss := decision.Examine(b.Assessed()).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
+		if loss := explain.Examine(b.Assessed()).Decision.Loss; !strings.Contains(strings.Join(loss, "; "), lacks) {
 			t.Errorf("%s has it, and the expected loss is %q", holder, loss)
 		}
 	}
@@ -106,7 +107,7 @@ func TestNoCloneIsAdvisedForAReplicaThatCannotReachThePrimary(t *testing.T) {
 				st.LogGap = gtid.MustParse("0-1-(45..90)")
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(10*time.Second)
 			})
-		if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != tt.want {
+		if w := explain.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != tt.want {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}
@@ -119,7 +120,7 @@ func TestOnlyABlockOfSomeSecondsIsAnOutage(t *testing.T) {
 	} {
 		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.ReadOnly = true })
 		b.Case.ObservedWriter.Since, b.Case.ObservedWriter.Writes = scene.Noon.Add(-time.Hour), before
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if in, _ := decision.OutageOf(b.Assessed(), &v); (in != nil) != isOutage {
 			t.Errorf("after %+v, the outage is %+v", before, in)
 		}
@@ -131,7 +132,7 @@ func TestThePauseOfARecoveryIsNotAlsoAnOutage(t *testing.T) {
 		b := scene.Primary("a").Replica("b").Change("a", func(st *topology.State) { st.ReadOnly = true })
 		b.Case.ObservedWriter.Writes = model.Stopped{Last: model.WritesImpossible, All: scene.Noon.Add(-time.Minute)}
 		b.Case.Last = &model.Recovery{EndedAt: scene.Noon.Add(-endedAgo)}
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if in, _ := decision.OutageOf(b.Assessed(), &v); (in != nil) != isOutage {
 			t.Errorf("%v after the recovery, the outage is %+v", endedAgo, in)
 		}

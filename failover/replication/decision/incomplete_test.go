@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
@@ -35,7 +36,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 	for _, r := range []model.Request{{ID: "s", Kind: model.KindSwitchover},
 		{ID: "s", Kind: model.KindSwitchover, To: scene.At("b")}} {
 		b.Ask(r)
-		if d := decision.Decide(b.Assessed(), nil); d.Intent != nil ||
+		if d := decision.Decide(b.Assessed()); d.Intent != nil ||
 			!strings.Contains(scene.ToJSON(d.Refusals), "may differ from those on primary a:3306") {
 			t.Errorf("%+v: %s", r, d.Message)
 		}
@@ -55,7 +56,7 @@ func TestReplicasOfAPrimaryThatWasResetAreNotPromoted(t *testing.T) {
 		t.Errorf("b is cloned by %v, %v", steps, no)
 	}
 	b.Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil {
+	if d := decision.Decide(b.Assessed()); d.Intent != nil {
 		t.Error(d.Message)
 	}
 	// After a forced promotion of b, b and c have the same rows, and a differs.
@@ -80,7 +81,7 @@ func TestAnUnreadableReplicaLeavesAWayToMakeThePrimaryWritable(t *testing.T) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
 	b.Inst("b").Reach, b.Inst("b").State = topology.Stuck, nil
-	if w := decision.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "read b:3306, force_writable a:3306" {
+	if w := explain.Examine(b.Assessed()).Writes; scene.Actions(w.Actions) != "read b:3306, force_writable a:3306" {
 		t.Errorf("%+v", w)
 	}
 }
@@ -89,7 +90,7 @@ func TestTheAdviceForAReadOnlyPrimaryNamesAReplicaThatHasMore(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-105", "0-1-105")).
 		Change("a", func(st *topology.State) { st.ReadOnly = true }).
 		Policy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever })
-	if w := decision.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.Actions(w.Actions), "failover b:3306") {
+	if w := explain.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.Actions(w.Actions), "failover b:3306") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -103,6 +104,6 @@ func TestAFailoverThatLosesItsLastCandidateHasARemedy(t *testing.T) {
 		p.Epoch, p.Mode = b.Case.Intent.Epoch, topology.Fenced
 	}
 	if w := diagnosis.ClientWrites(b.Assessed()); scene.Actions(w.Actions) != "start_server a:3306, failover b:3306" {
-		t.Errorf("%#v; the plan is %v", w, decision.Examine(b.Assessed()).Plan)
+		t.Errorf("%#v; the plan is %v", w, explain.Examine(b.Assessed()).Plan)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -63,12 +64,12 @@ func TestNobodyCanWriteToAnObservedClusterOnlyWithProof(t *testing.T) {
 			p.Mode, p.Writer, p.Readers, p.LedgerEpoch, p.Epoch = "", "", nil, 1, b.Case.Snapshot.Route.Epoch
 			tt.proxy(p)
 		}
-		w := decision.Examine(b.Assessed()).Writes
+		w := explain.Examine(b.Assessed()).Writes
 		if w.Possible != tt.want || w.AwaitsManagement() != (tt.want == model.WritesUnknown) {
 			t.Errorf("%s: %+v", name, w)
 		}
 		b.Case.Snapshot.Route = topology.Route{}
-		if w := decision.Examine(b.Assessed()).Writes; w.Possible != model.WritesUnknown {
+		if w := explain.Examine(b.Assessed()).Writes; w.Possible != model.WritesUnknown {
 			t.Errorf("%s, before the first route: %+v", name, w)
 		}
 	}
@@ -78,7 +79,7 @@ func TestAReplicaWithoutAccountsGetsTheCommandForANewServer(t *testing.T) {
 	const command = "remora server add main b:3306 --user setup --password-file setup.txt"
 	for text, want := range map[string]bool{"Error 1045: Access denied": true, "Error 1040: Too many connections": false} {
 		c := scene.Three().Stuck("b", text).Assessed()
-		next := decision.Examine(c).Next.Actions
+		next := explain.Examine(c).Next.Actions
 		if slices.ContainsFunc(next, func(a advice.Action) bool { return a.Command == command }) != want {
 			t.Errorf("%s: the status advises %+v", text, next)
 		}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -37,7 +36,7 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 		return t
 	}
 	if c.PrimaryAddr == "" {
-		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
+		t.Refusals = append(t.Refusals, NoRoute(c))
 		return t
 	}
 	for _, s := range c.Servers {
@@ -152,7 +151,7 @@ func PlanRelease(c *assess.Cluster) model.ManagePlan {
 			Advising("no action is needed"))
 		return t
 	case c.PrimaryAddr == "":
-		t.Refusals = append(t.Refusals, diagnosis.NoRoute(c))
+		t.Refusals = append(t.Refusals, NoRoute(c))
 	case c.Intent != nil:
 		t.Add(model.RefuseServer(c.PrimaryAddr, "open_intent", "%s %s is in progress", c.Intent.Kind, c.Intent.ID).
 			Advising("wait for the running recovery to finish"))

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -43,12 +42,12 @@ func OutageOf(c *assess.Cluster, v *model.Examination) (in *model.Intent, why st
 	if v.State != model.StateWriterDown || i < 0 {
 		return nil, ""
 	}
-	outage := diagnosis.RecoveryForFinding(c, v.Findings[i])
+	outage := RecoveryForFinding(c, v.Findings[i])
 	in = &outage.Intent
 	in.Kind, in.IsUnconfirmed = model.KindOutage, onlyTimesOut(c)
 	in.LastWritable = lastWritable(c)
 	if len(v.Decision.Refusals) > 0 {
-		return in, diagnosis.RecordOf(c, diagnosis.MainReason(v.Decision.Refusals))
+		return in, recordOf(c, MainReason(v.Decision.Refusals))
 	}
 	return in, "the primary recovered before a failover started"
 }
@@ -65,7 +64,7 @@ func blockedBy(c *assess.Cluster, v *model.Examination, codes ...model.Code) *mo
 	if n < 0 || v.Writes.Possible != model.WritesImpossible {
 		return nil
 	}
-	in := diagnosis.RecoveryForFinding(c, v.Findings[n]).Intent
+	in := RecoveryForFinding(c, v.Findings[n]).Intent
 	in.Kind = model.KindOutage
 	if stopped := c.ObservedWriter.Writes.All; !stopped.IsZero() { // otherwise it began before this leader
 		in.LastWritable = unlessFenced(c, earliest(c.SeenCommits().Last, stopped))
@@ -89,7 +88,7 @@ func blockedOnPrimary(c *assess.Cluster, v *model.Examination) *model.Intent {
 	if c.Snapshot.TakenAt.Sub(since) < shortest {
 		return nil
 	}
-	outage := diagnosis.RecoveryForFinding(c,
+	outage := RecoveryForFinding(c,
 		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: phrase.Clause(v.Writes.Cause)})
 	outage.Intent.LastWritable = time.Time{}
 	if !stopped.IsZero() {
@@ -111,7 +110,7 @@ func OutageWithoutLeader(c *assess.Cluster) (in *model.Intent, why string) {
 	if fence.To.Sub(fence.From) < shortest || !isRecent {
 		return nil, ""
 	}
-	outage := diagnosis.RecoveryForFinding(c,
+	outage := RecoveryForFinding(c,
 		model.Finding{Server: c.PrimaryAddr, Recovery: model.KindOutage, Message: "all proxies blocked writes, " +
 			"because their sidecars had no lease"})
 	outage.Intent.At, outage.Intent.LastBlocked = fence.From, fence.To
@@ -160,9 +159,9 @@ func commitsStalled(c *assess.Cluster) *model.Intent {
 	if s == nil {
 		return nil
 	}
-	outage := diagnosis.RecoveryForFinding(c,
+	outage := RecoveryForFinding(c,
 		model.Finding{Code: "PrimaryCommitsStalled", Server: c.PrimaryAddr, Recovery: model.KindOutage,
-			Message: diagnosis.DescribeStall(c, s)})
+			Message: DescribeStall(c, s)})
 	outage.Intent.LastWritable = lastWritable(c)
 	return &outage.Intent
 }
@@ -177,23 +176,23 @@ func unsyncedRestart(c *assess.Cluster) *model.Intent {
 	if !s.MayLoseCommits || c.WhyReadOnlyOnPurpose() != nil {
 		return nil
 	}
-	outage := diagnosis.RecoveryForFinding(c,
+	outage := RecoveryForFinding(c,
 		model.Finding{Code: model.CodeRestartedUnsynced, Server: s.Addr, Recovery: model.KindOutage,
 			Message: fmt.Sprintf("primary %s restarted; if its host crashed, recent commits may have been lost", s.Addr)})
 	return &outage.Intent
 }
 
-// suppressedActions decides again as if nothing prevented automatic actions. It is nil if that
+// Suppressed decides again as if nothing prevented automatic actions. It is nil if that
 // makes no difference.
-func suppressedActions(c *assess.Cluster, v *model.Examination) *model.Suppressed {
+func Suppressed(c *assess.Cluster, repairs []model.Step) *model.Suppressed {
 	if c.RefuseInactive() == nil {
 		return nil
 	}
 	active := asActive(c)
-	s := model.Suppressed{Recovery: Decide(active, v.Findings).Intent}
+	s := model.Suppressed{Recovery: Decide(active).Intent}
 	if s.Recovery == nil {
 		s.Repairs = slices.DeleteFunc(repair.Repairs(active), func(step model.Step) bool {
-			return slices.ContainsFunc(v.Repairs, func(x model.Step) bool { return x.String() == step.String() })
+			return slices.ContainsFunc(repairs, func(x model.Step) bool { return x.String() == step.String() })
 		})
 	}
 	if s.Recovery == nil && len(s.Repairs) == 0 {
@@ -210,5 +209,5 @@ func SuppressedIn(c *assess.Cluster, v *model.Examination) (in *model.Intent, wh
 	}
 	would := *v.Suppressed.Recovery
 	would.Kind = model.KindSuppressed
-	return &would, diagnosis.RecordOf(c, *c.RefuseInactive())
+	return &would, recordOf(c, *c.RefuseInactive())
 }

@@ -5,22 +5,20 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// CheckOverrides describes the overridden rules of a decision. It refuses the request if the person
+// CheckOverrides adds the overridden rules of a decision to its intent. It refuses the request if the person
 // who has confirmed it has not seen one of them.
 func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 	if d.Intent == nil || c.Request == nil {
 		return d
 	}
 	d.Overridden = slices.Concat(d.Overridden, overriddenHooks(c))
-	catalogue.Waive(d.Intent, d.Overridden...)
-	catalogue.DescribeOverridden(c.Snapshot.Cluster, d.Intent.To, d.Overridden)
+	d.Intent.Waive(d.Overridden...)
 	for _, r := range d.Overridden {
 		if c.Request.Confirmed == nil || slices.Contains(c.Request.Confirmed, r.Rule) {
 			continue
@@ -98,7 +96,7 @@ func overrideIntent(c *assess.Cluster, d *model.Decision) *model.Refusal {
 	changed.LackingErrant = c.LackingErrant(changed.To)
 	changed.Continue()
 	overridden := ch.Overridden
-	catalogue.Waive(&changed, overridden...)
+	changed.Waive(overridden...)
 	overridden = append(overridden, refusalsOfPlan(c, changed)...)
 	if in.Reopening == model.ReopeningStarted {
 		overridden = append(overridden, refuseReplacing(c)...)
@@ -137,9 +135,9 @@ func refuseOverride(c *assess.Cluster) *model.Refusal {
 // refusalsOfPlan returns what force overrides in the plan of an intent, beyond the choice of its
 // target; nothing if force does not change the next stage.
 func refusalsOfPlan(c *assess.Cluster, in model.Intent) []model.Refusal {
-	stages := forecast(c, in)
-	catalogue.Waive(&in, model.Refusal{Rule: model.RuleDurability})
-	forced := forecast(c, in)
+	stages := Forecast(c, in)
+	in.Waive(model.Refusal{Rule: model.RuleDurability})
+	forced := Forecast(c, in)
 	if len(stages) == 0 || len(forced) == 0 || stages[0].String() == forced[0].String() {
 		return nil
 	}

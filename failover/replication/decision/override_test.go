@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -84,7 +85,7 @@ func TestOverridingOneRuleAcceptsNoLaterLoss(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.DrainedByOperator()).Replica("c", behind).Replica("d", behind).
 		SemiSync(1).Kill("a")
 	b.Ask(model.Request{ID: "r0", Kind: model.KindFailover, Force: true, To: scene.At("b")}).Begin().Kill("b")
-	for _, step := range slices.Concat(decision.Examine(b.Assessed()).Plan...) {
+	for _, step := range slices.Concat(explain.Examine(b.Assessed()).Plan...) {
 		if step.Kind == model.Promote {
 			t.Errorf("%s, although only b has an acknowledged transaction", step)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -27,7 +28,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 		"ended":            {dead().Paused(-time.Second), false},
 		"ends this moment": {endsNow(dead().Paused(0)), false},
 	} {
-		v := decision.Examine(assess.Of(&x.b.Case))
+		v := explain.Examine(assess.Of(&x.b.Case))
 		if !x.paused {
 			if v.Decision.Intent == nil || v.Suppressed != nil {
 				t.Errorf("%s: %+v", name, v.Decision)
@@ -46,7 +47,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 			!strings.Contains(why, "disks") {
 			t.Errorf("%s: %+v, %s", name, in, why)
 		}
-		if w := decision.Examine(assess.Of(&x.b.Case)).Writes; !strings.Contains(scene.ActionText(w.Actions),
+		if w := explain.Examine(assess.Of(&x.b.Case)).Writes; !strings.Contains(scene.ActionText(w.Actions),
 			"remora resume main") {
 			t.Errorf("%s: the next command is missing: %s", name, w)
 		}
@@ -56,7 +57,7 @@ func TestAPausePreventsAnAutomaticFailoverAndSaysWhatWouldHappen(t *testing.T) {
 func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Kill("a").Paused(0)
 	b.Case.Paused.Other = &model.Paused{By: "bob", Reason: "storage", Fleet: true, Until: scene.Noon.Add(time.Hour)}
-	v := decision.Examine(b.Assessed())
+	v := explain.Examine(b.Assessed())
 	if want := "remora resume main && remora resume --all"; !strings.Contains(scene.Commands(v.Writes.Actions), want) {
 		t.Errorf("the action does not end both pauses: %s", v.Writes)
 	}
@@ -77,7 +78,7 @@ func TestAPauseOfTheClusterAndOfTheFleetAreBothNamed(t *testing.T) {
 func TestAPauseAdvisesNoFailoverOfAPrimaryThatWorks(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Paused(0)
 	b.Case.Paused.Fleet = true
-	if got, want := decision.Examine(b.Assessed()).Blockers[0].Remedy,
+	if got, want := explain.Examine(b.Assessed()).Blockers[0].Remedy,
 		"when the maintenance is finished, run `remora resume --all`"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -100,7 +101,7 @@ func TestAReadOnlyPrimaryNamesThePauseOnlyIfNothingElseKeepsItClosed(t *testing.
 		"a foreign source and a pause": {scene.Primary("a", restarted, scene.Feeds("x")).Replica("b").Paused(0),
 			"it replicates from x:3306", "STOP REPLICA; RESET REPLICA ALL"},
 	} {
-		w := decision.Examine(assess.Of(&x.b.Case)).Writes
+		w := explain.Examine(assess.Of(&x.b.Case)).Writes
 		if !strings.Contains(w.Cause, x.cause) || !strings.Contains(scene.ActionText(w.Actions), x.action) {
 			t.Errorf("%s: %s", name, w)
 		}
@@ -111,7 +112,7 @@ func endsNow(b *scene.Builder) *scene.Builder { b.Case.Paused.Until = scene.Noon
 
 func TestADeadPrimaryWithAnotherObstacleSuppressesNothing(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Kill("a").Paused(0).Last(ended(time.Minute, model.KindFailover, false))
-	if v := decision.Examine(b.Assessed()); v.Suppressed != nil || !slices.Contains(scene.Refused(v.Decision),
+	if v := explain.Examine(b.Assessed()); v.Suppressed != nil || !slices.Contains(scene.Refused(v.Decision),
 		"anti_flap") {
 		t.Errorf("%+v, %+v", v.Suppressed, v.Decision)
 	}
@@ -139,7 +140,7 @@ func TestAPauseDoesNotPreventRequestsAndOpenRecoveries(t *testing.T) {
 func TestAPausePreventsRepairsExceptFencing(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Orphan("c").Orphan("d").Paused(0)
 	b.Inst("d").State.ReadOnly = false
-	v := decision.Examine(b.Assessed())
+	v := explain.Examine(b.Assessed())
 	if len(v.Repairs) != 1 || v.Repairs[0].Kind != model.SetReadOnly || v.Repairs[0].Target != scene.At("d") {
 		t.Errorf("repairs: %v", v.Repairs)
 	}
@@ -167,7 +168,7 @@ func observedCluster() *scene.Builder {
 func TestAnObservedClusterHasNoRepairsAndNoFindingsAboutItsProxies(t *testing.T) {
 	b := observedCluster().Orphan("d")
 	b.Inst("d").State.ReadOnly = false
-	v := decision.Examine(b.Assessed())
+	v := explain.Examine(b.Assessed())
 	if len(v.Repairs) > 0 || len(v.Suppressed.Actions()) == 0 {
 		t.Errorf("repairs %v, suppressed %v", v.Repairs, v.Suppressed)
 	}

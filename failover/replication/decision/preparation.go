@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -76,7 +75,7 @@ func describeThrottleCost(t assess.ApplyTime) string {
 
 // remedyForSlowTarget offers throttling, or says why it has not helped.
 func remedyForSlowTarget(c *assess.Cluster, x *assess.Server, p *model.Preparation) string {
-	t, otherwise := x.ApplyTime(), diagnosis.RemedyForLag(c, x)
+	t, otherwise := x.ApplyTime(), remedyForLag(c, x)
 	switch {
 	case t.IsStalled():
 		return fmt.Sprintf("%s has been applying one transaction for %s, so slower writes do not help. Try again when it is done",

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/decision"
@@ -23,7 +23,7 @@ func TestAnAutomaticFailoverNeedsADeadPrimary(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := scene.DrawCase(t)
 		b.Case.Request = nil
-		if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil {
+		if d := decision.Decide(b.Assessed()); d.Intent == nil {
 			return
 		}
 		if reach := b.Inst("a").Reach; reach != topology.Down {
@@ -45,7 +45,7 @@ func TestTheOrderOfACaseDoesNotMatter(t *testing.T) {
 		if scene.OneOf(t, "begin", false, true) {
 			b.Commit()
 		}
-		want, again := scene.ToJSON(decision.Examine(b.Assessed())), scene.ToJSON(decision.Examine(b.Assessed()))
+		want, again := scene.ToJSON(explain.Examine(b.Assessed())), scene.ToJSON(explain.Examine(b.Assessed()))
 		if want != again {
 			t.Fatal(cmp.Diff(want, again))
 		}
@@ -57,7 +57,7 @@ func TestTheOrderOfACaseDoesNotMatter(t *testing.T) {
 		for _, i := range s.Servers {
 			r.Shuffle(len(i.Views), func(x, y int) { i.Views[x], i.Views[y] = i.Views[y], i.Views[x] })
 		}
-		if diff := cmp.Diff(want, scene.ToJSON(decision.Examine(b.Assessed()))); diff != "" {
+		if diff := cmp.Diff(want, scene.ToJSON(explain.Examine(b.Assessed()))); diff != "" {
 			t.Fatal(diff)
 		}
 	})
@@ -74,8 +74,8 @@ func TestACaseSurvivesJSON(t *testing.T) {
 		if err := json.NewDecoder(strings.NewReader(scene.ToJSON(b.Case))).Decode(&read); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(scene.ToJSON(decision.Examine(b.Assessed())),
-			scene.ToJSON(decision.Examine(assess.Of(&read)))); diff != "" {
+		if diff := cmp.Diff(scene.ToJSON(explain.Examine(b.Assessed())),
+			scene.ToJSON(explain.Examine(assess.Of(&read)))); diff != "" {
 			t.Fatal(diff)
 		}
 	})
@@ -85,7 +85,7 @@ func TestExamineChangesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := scene.DrawCase(t)
 		before := scene.ToJSON(b.Case)
-		decision.Examine(b.Assessed())
+		explain.Examine(b.Assessed())
 		routing.RouteTo(b.Assessed(), scene.At("b"))
 		if diff := cmp.Diff(before, scene.ToJSON(b.Case)); diff != "" {
 			t.Fatal(diff)

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -20,9 +18,9 @@ import (
 // expiryWarning is how long before its end a certificate or a password causes a warning.
 const expiryWarning = 14 * 24 * time.Hour
 
-// runPreflight plans the failover for "the primary dies now", and compares each step with what the
-// tests have found. `blockers` are those of [diagnosis.HeldBack].
-func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
+// Readiness plans the failover for "the primary dies now", and compares each step with what the
+// tests have found. `blockers` are those of [FailoverBlockers].
+func Readiness(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	switch {
 	case c.Intent != nil:
 		return model.NewReadiness(model.ReadinessUnknown, fmt.Sprintf("a %s is in progress", c.Intent.Kind))
@@ -31,7 +29,7 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	case !c.Primary.WasRead() && c.Reach(c.PrimaryAddr) == topology.Unclear:
 		return model.NewReadiness(model.ReadinessUnknown, "no sidecar has read the primary yet")
 	}
-	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), isIntended)}
+	x := preflight{Cluster: c, obstacles: slices.DeleteFunc(slices.Clone(blockers), IsIntended)}
 	isTested := slices.ContainsFunc(c.ServerTests, func(t model.ServerTest) bool {
 		return t.HasProblem() || !t.Preflight.At.IsZero()
 	})
@@ -48,14 +46,13 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 			Advising("follow the advice of `remora status`"))
 	}
 	r := x.result()
-	if off, isOff := xslices.Find(blockers, isIntended); isOff && (c.Observed || r.Level != model.NotReady) {
+	if off, isOff := xslices.Find(blockers, IsIntended); isOff && (c.Observed || r.Level != model.NotReady) {
 		r = model.NewReadiness(model.ReadinessOff, off.Message+phrase.When(r.Level != model.ReadinessUnknown,
 			"; otherwise %s", r.Message))
 	}
 	if len(x.obstacles) == 0 {
 		r.Outage = x.outage
 	}
-	catalogue.CompleteRefusals(c.Snapshot.Cluster, x.obstacles)
 	r.Target, r.Obstacles, r.PreflightAt, r.Warnings = x.target, x.obstacles, x.testedAt,
 		append(x.warnings, expiries(c)...)
 	r.Risks = c.Risks()
@@ -65,8 +62,8 @@ func runPreflight(c *assess.Cluster, blockers []model.Refusal) model.Readiness {
 	return r
 }
 
-// isIntended reports whether an operator has turned automatic failovers off.
-func isIntended(r model.Refusal) bool {
+// IsIntended reports whether an operator has turned automatic failovers off.
+func IsIntended(r model.Refusal) bool {
 	return r.Rule == model.RuleManual || r.Rule == model.RulePaused || r.Rule == model.RuleObserved
 }
 
@@ -85,7 +82,7 @@ type preflight struct {
 func (x *preflight) result() model.Readiness {
 	switch {
 	case len(x.obstacles) > 0:
-		return model.NewReadiness(model.NotReady, diagnosis.MainObstacle(x.obstacles))
+		return model.NewReadiness(model.NotReady, MainObstacle(x.obstacles))
 	case x.testedAt.IsZero():
 		return model.NewReadiness(model.ReadinessUnknown, "the preflight has not finished")
 	case x.Reach(x.PrimaryAddr) == topology.Down: // its last reading does not show how it commits now
@@ -128,7 +125,7 @@ func (x *preflight) tryPlan() {
 	}
 	x.compareRights()
 	x.findStoppedAppliers()
-	x.tryServers(c, &ch, slices.Concat(forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...))
+	x.tryServers(c, &ch, slices.Concat(Forecast(c, *newIntent(c, model.KindFailover, &ch, ""))...))
 	if nodes := c.SidecarsCutOff(ch.Best.Server); len(nodes) > 0 {
 		x.add(*model.Refuse("preflight", "%s cannot reach %s, which would be promoted", phrase.List(nodes), x.target).
 			Advising("connect to that server from there"))

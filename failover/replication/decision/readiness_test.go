@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -113,7 +114,7 @@ func TestReadiness(t *testing.T) {
 			b.Tested(server, model.ServerTest{Preflight: model.Preflight{At: scene.Noon}})
 		}
 		tt.change(b)
-		if r := decision.Examine(b.Assessed()).Readiness; r.Level != tt.want || !strings.Contains(r.Message, tt.words) ||
+		if r := explain.Examine(b.Assessed()).Readiness; r.Level != tt.want || !strings.Contains(r.Message, tt.words) ||
 			len(r.Warnings) != tt.warnings {
 			t.Errorf("%s: %+v", name, r)
 		}
@@ -123,7 +124,7 @@ func TestReadiness(t *testing.T) {
 func TestAFailedPreflightPreventsNoFailover(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Tested("b", model.ServerTest{Failure: "x509: certificate has expired"}).
 		Kill("a")
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 		t.Error(d.Message)
 	}
 }
@@ -168,7 +169,7 @@ func TestWhatPreventsTheNextFailover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var rules []string
-			held := decision.Examine(tt.b.Assessed()).Blockers
+			held := explain.Examine(tt.b.Assessed()).Blockers
 			for _, r := range held {
 				rules = append(rules, r.Rule)
 			}

@@ -8,12 +8,12 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
@@ -26,7 +26,7 @@ func TestPurgedErrantTransactionsLeaveAWayForward(t *testing.T) {
 	} {
 		b.Policy(func(p *policy.Policy) { p.Clone.Command = "copy {donor}" })
 		b.Change("b", func(st *topology.State) { st.SuperReadOnly = true })
-		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Actions(x.Actions) != "force_clone b:3306" {
+		if x := explain.Examine(b.Assessed()).Findings[0]; scene.Actions(x.Actions) != "force_clone b:3306" {
 			t.Errorf("%+v", x)
 		}
 		for _, r := range []model.RejoinRequest{{Discard: true}, {Clone: true}, {Clone: true, AllowDataLoss: true}} {
@@ -42,7 +42,7 @@ func TestAFindingHasNoCloneCommandThatWouldBeRefused(t *testing.T) {
 	for command, want := range map[string]string{"": "remora explain clone_command",
 		"copy {donor}": "remora server rejoin main b:3306 --clone"} {
 		b := scene.Three().Measured("b", 0, 3).Policy(func(p *policy.Policy) { p.Clone.Command = command })
-		if x := decision.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want {
+		if x := explain.Examine(b.Assessed()).Findings[0]; scene.Commands(x.Actions) != want {
 			t.Errorf("clone.command %q: %+v", command, x)
 		}
 	}
@@ -55,7 +55,7 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 		"a downtime":          scene.Primary("a").Replica("b").Downtime("b"),
 	} {
 		b.Change("b", func(st *topology.State) { st.ServerID = 1 }).Kill("a")
-		w := decision.Examine(b.Assessed()).Writes
+		w := explain.Examine(b.Assessed()).Writes
 		if scene.Actions(w.Actions) != "start_server a:3306, change_server_id b:3306" {
 			t.Errorf("%s: %+v", name, w)
 		}
@@ -65,7 +65,7 @@ func TestTheStatusSaysHowToGetACandidateIfNotEvenForceHelps(t *testing.T) {
 func TestASwitchoverToTheOnlyUpgradedReplicaAsksForAnotherUpgrade(t *testing.T) {
 	b := scene.Three().SemiSync(1).Change("b", func(st *topology.State) { st.Version = "11.4.2-MariaDB" }).
 		Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")})
-	refusals := decision.Examine(b.Assessed()).Decision.Refusals
+	refusals := explain.Examine(b.Assessed()).Decision.Refusals
 	if !slices.ContainsFunc(refusals, func(r model.Refusal) bool {
 		return r.Rule == "too_few_replicas" && strings.HasPrefix(r.Remedy, "upgrade c:3306")
 	}) {
@@ -88,7 +88,7 @@ func TestNoFindingAdvisesToDeleteTheLastCopyInARelayLog(t *testing.T) {
 			}): true,
 			stopped("0-1-105"): true, stopped("").Kill("a"): true,
 		} {
-			found := decision.Examine(b.Assessed()).Findings
+			found := explain.Examine(b.Assessed()).Findings
 			if slices.ContainsFunc(found, func(x model.Finding) bool {
 				return strings.HasPrefix(scene.ActionText(x.Actions), "Do not start replication")
 			}) != isLastCopy {
@@ -104,7 +104,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := scene.DrawCase(t)
 		b.Case.Request, b.Inst("a").State.ReadOnly = nil, scene.OneOf(t, "read-only", false, false, true)
-		v := decision.Examine(b.Assessed())
+		v := explain.Examine(b.Assessed())
 		if strings.Contains(v.Writes.Cause, "Remora is failing over") && len(v.Decision.Refusals) > 0 &&
 			v.Decision.Refusals[0].Rule == "durability" {
 			t.Fatalf("the status hides a refusal: %s", v.Decision.Message)
@@ -121,7 +121,7 @@ func TestEveryOutageHasAWayForward(t *testing.T) {
 		for _, command := range strings.Split(scene.Commands(v.Writes.Actions), "; ") {
 			if to, ok := strings.CutPrefix(command, "remora failover main --to "); ok {
 				b.Ask(model.Request{Kind: model.KindFailover, Force: true, To: topology.Addr(to)})
-				if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+				if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 					t.Fatalf("%s is refused: %s", command, d.Message)
 				}
 			}
@@ -134,7 +134,7 @@ func TestADivergedServerIsNotSimplyMadeAReplica(t *testing.T) {
 		st.Executed = gtid.MustParse("0-1-100,0-4-101")
 	}).
 		Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("d")})
-	if list := decision.Examine(b.Assessed()).Decision.Refusals; !slices.ContainsFunc(list, func(r model.Refusal) bool {
+	if list := explain.Examine(b.Assessed()).Decision.Refusals; !slices.ContainsFunc(list, func(r model.Refusal) bool {
 		return r.Rule == "no_replica" && strings.Contains(r.Remedy, "remora server rejoin main d:3306 --discard --dry-run")
 	}) {
 		t.Error(list)
@@ -145,7 +145,7 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 	b := scene.Three().Change("a", func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-95")
 	}).Ask(model.Request{Kind: model.KindSwitchover})
-	refusals := decision.Examine(b.Assessed()).Decision.Refusals
+	refusals := explain.Examine(b.Assessed()).Decision.Refusals
 	if len(refusals) == 0 || strings.Contains(refusals[0].Remedy, "read_only=0") {
 		t.Error(refusals)
 	}
@@ -154,7 +154,7 @@ func TestARefusedSwitchoverDoesNotAdviseToOpenAPrimaryThatLacksData(t *testing.T
 func TestALaggingReplicaDoesNotHideWhyThereIsNoFailover(t *testing.T) {
 	b := scene.Three().Replica("d", scene.Has("0-1-100", "0-1-50"), scene.Lag(time.Hour)).SemiSync(1).
 		Change("a", func(st *topology.State) { st.SemiSync.Unlisted = 1 }).Kill("a")
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "will not fail over") ||
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "will not fail over") ||
 		scene.Commands(w.Actions) == "" {
 		t.Errorf("%+v", w)
 	}
@@ -164,7 +164,7 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-90")).Kill("a").Change("b", func(st *topology.State) {
 		st.ServerID, st.Sources[0].IO, st.Sources[0].SQL = 1, topology.ThreadNo, topology.ThreadNo
 	})
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.Commands(w.Actions), "server_id=") ||
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(scene.Commands(w.Actions), "server_id=") ||
 		strings.Contains(scene.Commands(w.Actions), "START") {
 		t.Errorf("%+v", w)
 	}
@@ -172,7 +172,7 @@ func TestTheAdviceForAServerIDKeepsTheRelayLog(t *testing.T) {
 
 func TestARecoveryRecordsWhyItChoseItsTarget(t *testing.T) {
 	b := scene.Three().Downtime("b").Kill("a")
-	got := strings.Join(decision.Examine(b.Assessed()).Decision.Intent.Evidence, "\n")
+	got := strings.Join(explain.Examine(b.Assessed()).Decision.Intent.Evidence, "\n")
 	if !strings.Contains(got, "candidate 1 was c:3306: ") || !strings.Contains(got, "candidate 2 was b:3306: refused") {
 		t.Error(got)
 	}
@@ -183,7 +183,7 @@ func TestTheStatusNamesTheStepThatBlocksARecovery(t *testing.T) {
 	step := plan.Remaining(b.Assessed())[0][0]
 	b.Case.Attempts = model.Attempts{{Step: step.Key(), Owner: model.OwnerRepair, Count: 2,
 		Last: b.Case.Snapshot.TakenAt, Error: "access denied"}}
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(w.Cause, "keeps failing: access denied") {
 		t.Errorf("%+v", w)
 	}
 }
@@ -192,12 +192,12 @@ func TestAVoterOfTheReplacedFleetMustNotSimplyBeStarted(t *testing.T) {
 	b := scene.Three()
 	p := b.ProxyOf("s2")
 	p.Absent, p.Silent, p.LeaseExpired = true, true, true
-	if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions), "Do not start") ||
+	if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(scene.ActionText(w.Actions), "Do not start") ||
 		scene.Commands(w.Actions) != "" {
 		t.Errorf("%+v", w)
 	}
 	p.Epoch, p.Seen = 0, time.Time{}
-	if got := scene.ToJSON(decision.Examine(b.Assessed()).Findings); !strings.Contains(got, "#recover-a-fleet") ||
+	if got := scene.ToJSON(explain.Examine(b.Assessed()).Findings); !strings.Contains(got, "#recover-a-fleet") ||
 		strings.Contains(got, "start_sidecar") {
 		t.Error(got)
 	}
@@ -213,7 +213,7 @@ func TestALossCanBeAcceptedIfNoReplicaCanApplyTheTransactions(t *testing.T) {
 		if src := scene.Source(b.Inst("b")); errno != 0 {
 			src.SQLErrno, src.SQLError = errno, "it failed"
 		}
-		w := decision.Examine(b.Assessed()).Writes
+		w := explain.Examine(b.Assessed()).Writes
 		if (isOffered && !strings.HasSuffix(scene.Actions(w.Actions), ", force_writable a:3306")) ||
 			w.Actions[0].Kind == advice.ForceWritable {
 			t.Errorf("error %d: %+v", errno, w)
@@ -229,7 +229,7 @@ func TestAClusterWithoutARouteHasNoOutageWhileAProxyUsesAWritableServer(t *testi
 		b := scene.Primary("a").Replica("b").Orphan("c").Kill("b")
 		b.Case.Snapshot.Route = topology.Route{Cluster: "main"}
 		b.Case.Snapshot.Proxies = []topology.Proxy{{Node: "n1"}, {Node: "n2", Writer: writer}}
-		if w := decision.Examine(b.Assessed()).Writes; w.Possible != want || len(w.Actions) == 0 {
+		if w := explain.Examine(b.Assessed()).Writes; w.Possible != want || len(w.Actions) == 0 {
 			t.Errorf("writer %q: %+v", writer, w)
 		}
 	}
@@ -241,7 +241,7 @@ func TestACloneIsTheLastResortIfCommitsWaitAndTheOtherReplicaIsDown(t *testing.T
 		SemiSync(1).Kill("c").Policy(func(p *policy.Policy) { p.Clone.Command = "copy" }).
 		Change("a", func(st *topology.State) { st.SemiSync.Clients, st.SemiSync.WaitsWithoutReplicas = 0, true })
 	scene.Source(b.Inst("b")).SQLErrno = 1146
-	w := decision.Examine(b.Assessed()).Writes
+	w := explain.Examine(b.Assessed()).Writes
 	if scene.Actions(w.Actions) != "start_server c:3306, read b:3306, clone b:3306" {
 		t.Errorf("%#v", w)
 	}
@@ -257,7 +257,7 @@ func TestACloneIsNotAdvisedWhileAnotherReplicaIsOnlyReconnecting(t *testing.T) {
 				st.SemiSync.Clients, st.SemiSync.Waiting, st.SemiSync.Stalled = 0, 1, topology.Duration(stalled)
 			})
 		scene.Source(b.Inst("b")).SQLErrno = 1146
-		if w := decision.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != want || len(w.Actions) == 0 {
+		if w := explain.Examine(b.Assessed()).Writes; scene.Commands(w.Actions) != want || len(w.Actions) == 0 {
 			t.Errorf("after %s: %#v", stalled, w)
 		}
 	}
@@ -275,12 +275,12 @@ func TestTheCommandForTwoReplicasWithOneIDDoesNotDependOnTheSymptom(t *testing.T
 	} {
 		sameID := scene.With(func(st *topology.State) { st.ServerID = 7 })
 		b := symptom(scene.Primary("a").Replica("b", sameID).Replica("c", sameID).SemiSync(1))
-		if w := decision.Examine(b.Assessed()).Writes; !strings.Contains(scene.Commands(w.Actions),
+		if w := explain.Examine(b.Assessed()).Writes; !strings.Contains(scene.Commands(w.Actions),
 			"-h c -P 3306 -e 'SET GLOBAL server_id=") {
 			t.Errorf("%s: %#v", name, w)
 		}
 		scene.Source(b.Inst("c")).SQL = topology.ThreadNo
-		if w := decision.Examine(b.Assessed()).Writes; strings.Contains(scene.Commands(w.Actions), "-h c ") {
+		if w := explain.Examine(b.Assessed()).Writes; strings.Contains(scene.Commands(w.Actions), "-h c ") {
 			t.Errorf("%s: the command starts a stopped replica: %s", name, scene.Commands(w.Actions))
 		}
 	}
@@ -290,7 +290,7 @@ func TestTheEndOfAPauseComesBeforeANewServerID(t *testing.T) {
 	sameID := scene.With(func(st *topology.State) { st.ServerID = 7 })
 	b := scene.Primary("a").Replica("b", sameID).Replica("c", sameID).SemiSync(1).Kill("a")
 	b.Case.Paused = &model.Paused{By: "ann"}
-	if w := decision.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.Commands(w.Actions), "remora resume") {
+	if w := explain.Examine(b.Assessed()).Writes; !strings.HasPrefix(scene.Commands(w.Actions), "remora resume") {
 		t.Errorf("%#v", w)
 	}
 }

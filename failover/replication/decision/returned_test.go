@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -80,7 +80,7 @@ func TestAnOldPrimaryIsPreparedWhileItsSuccessorIsDead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := tt.b.Assessed()
-			v := decision.Examine(c)
+			v := explain.Examine(c)
 			if got := model.Stage(repair.WhilePrimaryIsSuspect(c, v.Repairs)).String(); got != tt.repairs {
 				t.Errorf("the repairs are %q, want %q", got, tt.repairs)
 			}

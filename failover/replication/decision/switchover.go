@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -26,7 +24,7 @@ func decideSwitchover(c *assess.Cluster) model.Decision {
 	d := model.Decision{Candidates: ch.List(), Refusals: RefuseRepeated(c), Wait: ch.Wait}
 	var overridden []model.Refusal
 	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), ch.Checks(&ch), replicationAccount(c),
-		diagnosis.PrivilegedSessions(c), ProxyChecks(c)) {
+		privilegedSessions(c), ProxyChecks(c)) {
 		d.Checks = append(d.Checks, x.Check)
 		if x.OK {
 			continue
@@ -98,62 +96,12 @@ func insteadOfSwitchover(c *assess.Cluster) string {
 		return fmt.Sprintf("check `remora status %s`; if the primary is down, run `remora failover %s`",
 			c.Snapshot.Cluster, c.Snapshot.Cluster)
 	}
-	if held := diagnosis.HeldBack(c); len(held) > 0 {
-		r := diagnosis.MainReason(held)
+	if held := FailoverBlockers(c); len(held) > 0 {
+		r := MainReason(held)
 		return fmt.Sprintf("the primary is dead, so a failover is needed instead. Remora has not started one, because %s; %s",
 			r.Message, r.Remedy)
 	}
 	return fmt.Sprintf("wait for the automatic failover; `remora status %s` shows its progress", c.Snapshot.Cluster)
-}
-
-// ProxyChecks requires that every proxy can pause: it has the current route, and its lease is
-// valid.
-func ProxyChecks(c *assess.Cluster) []assess.Precondition {
-	var behind, hung, lost, off []string
-	for _, p := range c.Snapshot.Proxies {
-		switch {
-		case p.IsSilentAgent():
-			off = append(off, fmt.Sprintf("agent %s is not reporting, so clients of its proxy may get errors", p.Node))
-		case p.Conflict != "":
-			behind = append(behind, fmt.Sprintf("Remora cannot update the proxy on %s: %s", p.Node, p.Conflict))
-		case p.RoutesNothing(): // its writer is fenced after a restart
-			cause, _ := diagnosis.WhyProxyBlocks(c, p)
-			off = append(off, phrase.Clause(cause.String()))
-		case p.SidecarProblem != "": // clients would wait until its lease has expired
-			behind = append(behind, p.DescribeProblem())
-		case p.LeaseExpired:
-			behind, lost = append(behind, fmt.Sprintf("the sidecar on %s is not reporting (last report %s)", p.Node, c.Ago(p.Seen))),
-				append(lost, p.Node)
-		case p.Hung:
-			cause, actions := diagnosis.WhyProxyBlocks(c, p)
-			behind, hung = append(behind, phrase.Clause(cause.String())), append(hung, phrase.Clause(advise(c, actions)[0].Text))
-		case p.Agent && p.Epoch == 0 && p.Error == "": // among hundreds, one is always starting
-			off = append(off, fmt.Sprintf("agent %s is starting", p.Node))
-		case p.Epoch < c.Snapshot.Route.Epoch:
-			behind = append(behind, fmt.Sprintf("the proxy on %s has not applied the newest route yet (it has number %d, "+
-				"and the newest is %d)%s", p.Node, p.Epoch, c.Snapshot.Route.Epoch, phrase.Colon(p.Error)))
-		}
-	}
-	if len(behind) == 0 {
-		sentence := phrase.Plural(len(c.Snapshot.Proxies), "proxy is", "proxies are")
-		if len(off) > 0 {
-			sentence = fmt.Sprintf("%d of %s", len(c.Snapshot.Proxies)-len(off), sentence)
-		}
-		off = append([]string{fmt.Sprintf("%s at epoch %d", sentence, c.Snapshot.Route.Epoch)}, off...)
-		return []assess.Precondition{assess.MetCheck("proxies", strings.Join(off, "; "))}
-	}
-	change := fmt.Sprintf("fix the proxy problem that `remora status` shows, or run `remora switchover %s --force`",
-		c.Snapshot.Cluster)
-	if len(hung) > 0 { // --force does not help then
-		change = strings.Join(hung, "; ")
-	} else if len(lost) > 0 {
-		change = fmt.Sprintf("start the sidecar on %s, or run `remora switchover %s --force`. If a host is permanently lost, "+
-			"make sure that its ProxySQL is stopped. Then remove that node, for example with `remora node remove %s --force`",
-			phrase.List(lost), c.Snapshot.Cluster, lost[0])
-	}
-	// A hung proxy never confirms that it has paused. So a forced switchover would be rolled back.
-	return []assess.Precondition{assess.FailedCheck("proxies",
-		model.Refusal{Rule: "proxies", Message: strings.Join(behind, "; "), Remedy: change, Overridable: len(hung) == 0})}
 }
 
 // RefusePause returns the reason why the proxies could not hold writes and move them to another
@@ -162,7 +110,7 @@ func RefusePause(c *assess.Cluster) *model.Refusal {
 	if in := c.Intent; in != nil {
 		return model.Refuse("open_intent", "%s %s is running", in.Kind, in.ID).Advising("wait for its end")
 	}
-	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), diagnosis.PrivilegedSessions(c),
+	for _, x := range slices.Concat(primaryChecks(c), foreignSources(c), privilegedSessions(c),
 		ProxyChecks(c)) {
 		if !x.OK {
 			x.Refusal.Remedy = "correct this; see `remora status`"
@@ -213,4 +161,43 @@ func replicationAccount(c *assess.Cluster) []assess.Precondition {
 		"primary %s rejects the replication account, and a new primary has the same accounts: %s", c.PrimaryAddr, t.Replication).
 		Advising("fix the account on the primary, or correct mysql.replication_user and mysql.replication_password on the sidecars").
 		Waivable())}
+}
+
+// DirectSessionsCheck is the [Check] that names sessions which can write in spite of read_only.
+const DirectSessionsCheck = "direct sessions"
+
+// privilegedSessions checks that no tool would continue to write to the old primary of a
+// switchover.
+func privilegedSessions(c *assess.Cluster) []assess.Precondition {
+	const name = DirectSessionsCheck
+	t := c.RecentTest(c.PrimaryAddr)
+	switch {
+	case t == nil:
+		return nil
+	case t.HasOldSessions:
+		return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "privileged_session",
+			"Remora could not read whether sessions can bypass read_only on %s", c.PrimaryAddr).
+			Advising("try again; if it fails again, run `remora doctor`").Waivable())}
+	case len(t.Privileged) == 0:
+		return nil
+	}
+	var all, active []string
+	for _, s := range t.Privileged {
+		all = append(all, s.String())
+		// Applications that use root through ProxySQL follow the route.
+		if s.Active && (s.User != "root" || !slices.ContainsFunc(c.Snapshot.Proxies,
+			func(p topology.Proxy) bool { return slices.Contains(p.Users, s.User) })) {
+			active = append(active, s.String())
+		}
+	}
+	if len(active) == 0 {
+		return []assess.Precondition{assess.MetCheck(name, fmt.Sprintf("sessions opened by %s can bypass read_only on %s; the "+
+			"switchover will close these sessions, but you must make sure that the clients do not reconnect and write",
+			phrase.List(all), c.PrimaryAddr))}
+	}
+	return []assess.Precondition{assess.FailedCheck(name, *model.RefuseServer(c.PrimaryAddr, "privileged_session",
+		"active sessions opened by %s can bypass read_only on %s, so they could write to the old primary after the switchover",
+		phrase.List(active), c.PrimaryAddr).
+		Advising("stop the tool that opened these sessions, or revoke SUPER and READ_ONLY ADMIN from its account. " +
+			"If the tool only reads, add its user to mysql.keep_sessions_of").Waivable())}
 }

@@ -170,7 +170,7 @@ func TestABlockedTargetIsReplaced(t *testing.T) {
 		if got := plan.Remaining(assess.Of(&c.b.Case))[0].String(); got != c.want {
 			t.Errorf("%s: the next step is %q, want %q", c.name, got, c.want)
 		}
-		if d := decision.Decide(assess.Of(&c.b.Case), nil); c.want == drain.String() &&
+		if d := decision.Decide(assess.Of(&c.b.Case)); c.want == drain.String() &&
 			!strings.Contains(d.Message, "it waits for a lock") {
 			t.Errorf("%s: the status says %q", c.name, d.Message)
 		}

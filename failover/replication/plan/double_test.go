@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -188,7 +188,7 @@ func TestTheNewPrimaryDiesBeforeTheFailoverHasEnded(t *testing.T) {
 				t.Errorf("the recovery's error is %q", words)
 			}
 			b.Conclude(plan.NewPrimaryDeath(b.Assessed()))
-			d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+			d := decision.Decide(b.Assessed())
 			if d.Intent == nil {
 				t.Fatalf("nothing is begun: %s", d.Message)
 			}
@@ -209,7 +209,7 @@ func TestTheNewPrimaryDiesAfterTheFailoverHasEnded(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Kill("a").Begin().Until(t, model.Repoint).Pass(time.Second)
 	b.Conclude(plan.NewPrimaryDeath(b.Assessed()))
 	b.Pass(time.Second).Kill("b")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent != nil ||
 		!strings.Contains(d.Message, "automatic failover is blocked until") {
 		t.Errorf("the sentence is %q", d.Message)
 	}
@@ -224,11 +224,11 @@ func TestAFormerPrimaryAcknowledgesInTheNextFailover(t *testing.T) {
 	b.Case.Snapshot.Route.Writer = scene.At("b")
 	b.Conclude("")
 	b.Pass(time.Hour).Kill("b")
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent != nil {
 		t.Fatalf("without a second replica: %s", d.Message)
 	}
 	b.Returns("a").Change("a", func(st *topology.State) { st.ReadOnly = true })
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil {
 		t.Fatalf("after a has returned: %s", d.Message)
 	}
 	if stages := fmt.Sprint(plan.Remaining(b.Begin().Assessed())); !strings.Contains(stages, "repoint a:3306 to c:3306") {

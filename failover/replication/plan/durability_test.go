@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -236,7 +235,7 @@ func TestAStopThatARestartCanUndo(t *testing.T) {
 			b.ProxyOf("s2").Epoch, b.ProxyOf("s2").Mode = b.Case.Intent.Epoch, b.Case.Intent.Mode()
 		}
 		silent = func(b *scene.Builder) { b.ProxyOf("s2").Silent = true }
-		forced = func(b *scene.Builder) { catalogue.Waive(b.Case.Intent, model.Refusal{Rule: model.RuleDurability}) }
+		forced = func(b *scene.Builder) { b.Case.Intent.Waive(model.Refusal{Rule: model.RuleDurability}) }
 		later  = func(b *scene.Builder) { b.Pass(plan.Patience / 2) }
 		dies   = func(b *scene.Builder) { died(b, "d") }
 		moved  = func(b *scene.Builder) {

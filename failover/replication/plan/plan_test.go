@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
@@ -239,7 +239,7 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 		"another replica acknowledges":  {cluster().Replica("d").SemiSync(1).Kill("a"), false},
 		"no other replica acknowledges": {cluster().SemiSync(1).Kill("a"), true},
 	} {
-		steps := slices.Concat(decision.Examine(assess.Of(&c.b.Case)).Plan...)
+		steps := slices.Concat(explain.Examine(assess.Of(&c.b.Case)).Plan...)
 		has := func(act model.StepKind, name string) bool {
 			return slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == act && s.Target == scene.At(name) })
 		}
@@ -252,7 +252,7 @@ func TestARecoveryLeavesAStoppedReplicaAloneUnlessCommitsNeedIt(t *testing.T) {
 func TestWithoutProxiesAForcedFailoverFirstClosesTheOldPrimary(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true})
 	b.Case.Snapshot.Proxies = nil
-	if first := decision.Examine(b.Assessed()).Plan[0]; len(first) != 1 || first[0].Kind != model.SetReadOnly ||
+	if first := explain.Examine(b.Assessed()).Plan[0]; len(first) != 1 || first[0].Kind != model.SetReadOnly ||
 		first[0].Optional {
 		t.Error(first)
 	}

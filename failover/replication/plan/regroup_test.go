@@ -108,7 +108,7 @@ func TestWhichReplicasAreMovedFirst(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.b.Ask(toB)
-			if d := decision.Decide(tt.b.Assessed(), diagnosis.Analyze(tt.b.Assessed())); d.Intent == nil ||
+			if d := decision.Decide(tt.b.Assessed()); d.Intent == nil ||
 				!slices.Equal(d.Intent.Regroup, tt.want) {
 				t.Errorf("%s: %+v; want %v moved", d.Message, d.Intent, tt.want)
 			}

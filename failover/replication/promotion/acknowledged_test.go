@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -77,7 +77,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 		}), ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decision.Decide(tt.b.Assessed(), diagnosis.Analyze(tt.b.Assessed()))
+			d := decision.Decide(tt.b.Assessed())
 			words := ""
 			for _, r := range d.Refusals {
 				words += r.String() + "\n"
@@ -87,7 +87,7 @@ func TestARestartMayHaveLostWhatWasAcknowledged(t *testing.T) {
 			}
 			if tt.why != "" {
 				forced := tt.b.Ask(model.Request{ID: "f", Kind: model.KindFailover, Force: true})
-				if d := decision.Decide(assess.Of(&forced.Case), nil); d.Intent == nil || len(d.Loss) == 0 {
+				if d := decision.Decide(assess.Of(&forced.Case)); d.Intent == nil || len(d.Loss) == 0 {
 					t.Errorf("forced, %s; expected loss: %q", d.Message, d.Loss)
 				}
 			}
@@ -122,7 +122,7 @@ func TestWithAsyncAFailoverWaitsForAServerWithMoreTransactions(t *testing.T) {
 			Replica("c", scene.Has("0-1-50", "0-1-50")).Kill("a", "c"), nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decision.Decide(tt.b.Assessed(), diagnosis.Analyze(tt.b.Assessed()))
+			d := decision.Decide(tt.b.Assessed())
 			var waits []topology.Addr
 			for _, r := range d.Refusals {
 				waits = append(waits, r.Subject)
@@ -157,7 +157,7 @@ func TestTransactionsOfAReplicaWithoutGTIDAreNotLost(t *testing.T) {
 			b := scene.Primary("a").Replica("b", scene.Has("0-1-95", "0-1-95")).Replica("c", tt.c).SemiSync(1)
 			b.Change("a", func(st *topology.State) { st.Executed = gtid.MustParse("0-1-95") }) // its last reading
 			b.Kill("a")
-			d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+			d := decision.Decide(b.Assessed())
 			var got strings.Builder
 			for _, r := range d.Refusals {
 				got.WriteString(r.String() + "\n")
@@ -180,7 +180,7 @@ func TestAWrongPositionIsNoLossOfAcknowledgedTransactions(t *testing.T) {
 		b := scene.Primary("a").Replica("b").Replica("c").SemiSync(1).Change("c", func(st *topology.State) {
 			st.Lost, st.LostFor = gtid.MustParse("0-1-90000").SubtractCertain(st.Executed), topology.Duration(lostFor)
 		}).Kill("a")
-		if d := decision.Examine(b.Assessed()).Decision; (d.Intent != nil) != want {
+		if d := explain.Examine(b.Assessed()).Decision; (d.Intent != nil) != want {
 			t.Errorf("lost for %s: %s", lostFor, d.Message)
 		}
 	}
@@ -191,10 +191,10 @@ func TestAStrangerPreventsAFailoverOnlyIfItAcknowledges(t *testing.T) {
 		for _, b := range []*scene.Builder{scene.WithReplicaList(0, "b", "c", "x"), scene.WithReplicaList(1, "b", "c")} {
 			b.SemiSync(1).Inst("a").State.SemiSync.Clients = clients
 			name, acknowledges := b.Assessed().Strangers(), clients == 3
-			if r := decision.Examine(b.Assessed()).Readiness; (r.Level == model.NotReady) != acknowledges {
+			if r := explain.Examine(b.Assessed()).Readiness; (r.Level == model.NotReady) != acknowledges {
 				t.Errorf("%s, %d clients: the readiness is %+v", name, clients, r)
 			}
-			if d := decision.Examine(b.Kill("a").Assessed()).Decision; (d.Intent == nil) != acknowledges {
+			if d := explain.Examine(b.Kill("a").Assessed()).Decision; (d.Intent == nil) != acknowledges {
 				t.Errorf("%s, %d clients: %s", name, clients, d.Message)
 			}
 		}

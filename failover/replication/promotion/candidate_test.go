@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -201,11 +201,11 @@ func TestOnlyAnOperatorPromotesAReplicaWithAStoppedApplier(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-90", "0-1-90")).
 		Replica("c", scene.Has("0-1-100", "0-1-90"), scene.Threads(topology.ThreadYes, topology.ThreadNo)).SemiSync(1).
 		Kill("a")
-	d := decision.Examine(b.Assessed()).Decision
+	d := explain.Examine(b.Assessed()).Decision
 	if d.Intent != nil || d.Refusals[0].Command != "remora failover main --to c:3306" {
 		t.Fatalf("%+v", d)
 	}
-	v := decision.Examine(b.Ask(model.Request{ID: "r", Kind: model.KindFailover, To: scene.At("c")}).Assessed())
+	v := explain.Examine(b.Ask(model.Request{ID: "r", Kind: model.KindFailover, To: scene.At("c")}).Assessed())
 	if !strings.Contains(fmt.Sprint(effectsOf(v.Plan)), "starts the SQL thread on c:3306") {
 		t.Errorf("%s: the effects are %v", v.Decision.Message, effectsOf(v.Plan))
 	}
@@ -221,7 +221,7 @@ func effectsOf(stages []model.Stage) (list []model.Effect) {
 func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := scene.DrawCase(t)
-		d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+		d := decision.Decide(b.Assessed())
 		if d.Intent == nil || len(d.Intent.Waived) > 0 || d.Intent.Kind != model.KindFailover {
 			return
 		}
@@ -240,7 +240,7 @@ func TestIncomparableSetsAreNeverPromotedWithoutForce(t *testing.T) {
 
 func TestARejoiningServerIsNoCandidate(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Rejoins("b", "").Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil {
+	if d := decision.Decide(b.Assessed()); d.Intent != nil {
 		t.Errorf("decided: %s", d.Message)
 	}
 }
@@ -251,7 +251,7 @@ func TestACandidateWithAllDatabasesIsPreferred(t *testing.T) {
 		b.Case.ServerTests = []model.ServerTest{{Server: scene.At("a"), Databases: strings.Fields(ofPrimary)},
 			{Server: scene.At("b"), Databases: []string{"mysql"}},
 			{Server: scene.At("c"), Databases: []string{"mysql", "shop"}}}
-		if in := decision.Examine(b.Assessed()).Decision.Intent; in == nil || in.To != scene.At(want) {
+		if in := explain.Examine(b.Assessed()).Decision.Intent; in == nil || in.To != scene.At(want) {
 			t.Errorf("the primary had %q: %+v", ofPrimary, in)
 		}
 	}

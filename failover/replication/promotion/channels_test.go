@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -14,7 +13,7 @@ import (
 
 func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 	b := scene.Primary("a").Replica("c", scene.AlsoFrom("x")).Kill("a")
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent != nil {
 		t.Fatalf("it became the target: %s", d.Message)
 	}
@@ -22,7 +21,7 @@ func TestAReplicaWithSeveralSourcesIsNotPromoted(t *testing.T) {
 		t.Errorf("%+v", d.Refusals)
 	}
 	b = scene.Primary("a").Replica("b").Replica("c", scene.AlsoFrom("x")).Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent == nil ||
 		d.Intent.To != scene.At("b") {
 		t.Errorf("%+v", d)
 	}
@@ -33,7 +32,7 @@ func TestAReplicaThatIsNotMovedDoesNotCountForAcknowledgements(t *testing.T) {
 		st.Executed, st.Sources[1].Received = gtid.MustParse("0-1-100"), gtid.Set{}
 	})
 	b := scene.Primary("a").Replica("b").Replica("c", scene.AlsoFrom("x"), ours).SemiSync(1).Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil {
+	if d := decision.Decide(b.Assessed()); d.Intent != nil {
 		t.Errorf("it is counted on: %s", d.Message)
 	}
 }

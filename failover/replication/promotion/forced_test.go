@@ -8,17 +8,17 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/scene"
 )
 
 func advisedFailover(b *scene.Builder) advice.Action {
-	actions := decision.Examine(b.Assessed()).Next.Actions
+	actions := explain.Examine(b.Assessed()).Next.Actions
 	a, _ := xslices.Find(actions, func(a advice.Action) bool { return a.Kind == advice.Failover })
 	return a
 }
@@ -30,7 +30,7 @@ func TestForceChoosesWhatAnAutomaticFailoverChooses(t *testing.T) {
 		if scene.OneOf(t, "drained", false, true) {
 			scene.DrainedByOperator()(b, b.Inst("y"))
 		}
-		automatic := decision.Examine(b.Assessed()).Decision.Intent
+		automatic := explain.Examine(b.Assessed()).Decision.Intent
 		b.Case.Policy.Failover = policy.Manual
 		d := b.Forcing("")
 		if d.Intent != nil && !b.Case.Policy.ToleratesErrant() && !b.Assessed().Server(d.Intent.To).Errant.Empty() {
@@ -98,7 +98,7 @@ func TestAnErrantReplicaIsPromotedOnlyByName(t *testing.T) {
 func TestForceOverridesOnlyWhatWasConfirmed(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.DrainedByOperator()) // the primary has returned since the dry run
 	b.Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true, Confirmed: []string{"downtime"}})
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent != nil || d.Refusals[0].Rule != "unconfirmed" {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent != nil || d.Refusals[0].Rule != "unconfirmed" {
 		t.Error(d.Message)
 	}
 }
@@ -106,7 +106,7 @@ func TestForceOverridesOnlyWhatWasConfirmed(t *testing.T) {
 func TestAForcedSwitchoverPrefersAFitReplica(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.DrainedByOperator()).Replica("c")
 	b.Ask(model.Request{ID: "r", Kind: model.KindSwitchover, Force: true})
-	if d := decision.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.To != scene.At("c") || len(d.Intent.Waived) > 0 {
+	if d := explain.Examine(b.Assessed()).Decision; d.Intent == nil || d.Intent.To != scene.At("c") || len(d.Intent.Waived) > 0 {
 		t.Error(d.Message)
 	}
 }

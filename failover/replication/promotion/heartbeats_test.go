@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -25,7 +25,7 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 		"a forgotten relay log": scene.Primary("a").
 			Replica("b", scene.With(func(st *topology.State) { st.Sources[0].Forgotten = st.Executed })).Replica("c"),
 	} {
-		if v := decision.Examine(b.Assessed()); (!scene.HasFinding(&v, "ReplicaIncomplete") &&
+		if v := explain.Examine(b.Assessed()); (!scene.HasFinding(&v, "ReplicaIncomplete") &&
 			!scene.HasFinding(&v, "DuplicateServerID")) ||
 			v.State == model.StateHealthy {
 			t.Errorf("%s: %s", name, v.Decision.Message)
@@ -33,7 +33,7 @@ func TestAServerThatLacksDataGetsNoReadsAndIsNotPromoted(t *testing.T) {
 		if readers := routing.ReadersOf(b.Assessed()); len(readers) != 1 || readers[0].Addr != scene.At("c") {
 			t.Errorf("%s: the readers are %v", name, readers)
 		}
-		if v := decision.Examine(assess.Of(&b.Kill("a").Case)); v.Decision.Intent == nil ||
+		if v := explain.Examine(assess.Of(&b.Kill("a").Case)); v.Decision.Intent == nil ||
 			v.Decision.Intent.To != scene.At("c") {
 			t.Errorf("%s: %s", name, v.Decision.Message)
 		}
@@ -76,7 +76,7 @@ func TestWhatSemiSyncCanProve(t *testing.T) {
 		}), false},
 	}
 	for _, tt := range tests {
-		if v := decision.Examine(tt.b.Assessed()); (v.Decision.Intent != nil) != tt.failsOver || (!tt.failsOver &&
+		if v := explain.Examine(tt.b.Assessed()); (v.Decision.Intent != nil) != tt.failsOver || (!tt.failsOver &&
 			!strings.Contains(scene.Actions(v.Writes.Actions), "failover")) {
 			t.Errorf("%s: %s\n%+v", tt.name, v.Decision.Message, v.Writes)
 		}
@@ -90,10 +90,10 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 		"the same server_id": scene.Three().Change("c", func(st *topology.State) { st.ServerID = 2 }),
 	} {
 		b.SemiSync(1).Rule("c", policy.ServerRule{Promotion: policy.MustNot})
-		if v := decision.Examine(b.Assessed()); len(v.Warnings) != 1 || !strings.Contains(v.Warnings[0], want) {
+		if v := explain.Examine(b.Assessed()); len(v.Warnings) != 1 || !strings.Contains(v.Warnings[0], want) {
 			t.Errorf("want %q: %v", want, v.Warnings)
 		}
-		plan := decision.Examine(assess.Of(&b.Kill("a").Ask(model.Request{Kind: model.KindFailover, Force: true,
+		plan := explain.Examine(assess.Of(&b.Kill("a").Ask(model.Request{Kind: model.KindFailover, Force: true,
 			To: scene.At("b")}).Case)).Plan
 		i := slices.IndexFunc(slices.Concat(plan...), func(s model.Step) bool {
 			return s.Kind == model.Promote &&
@@ -108,7 +108,7 @@ func TestAReplicaThatCouldNeverFollowDoesNotCountAsAcknowledging(t *testing.T) {
 func TestAForcedFailoverDoesNotRelyOnAcknowledgementsOfTheOldPrimary(t *testing.T) {
 	b := scene.Primary("a").Replica("b").SemiSync(1).Change("a", func(st *topology.State) { st.ReadOnly = true }).
 		Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")})
-	steps := slices.Concat(decision.Examine(b.Assessed()).Plan...)
+	steps := slices.Concat(explain.Examine(b.Assessed()).Plan...)
 	if !slices.ContainsFunc(steps, func(s model.Step) bool { return s.Kind == model.Promote && !s.SemiSync.Source }) {
 		t.Errorf("commits would wait: %v", steps)
 	}

@@ -39,7 +39,7 @@ func TestGTIDControlOfAFailover(t *testing.T) {
 			for level, want := range map[policy.GTIDControl]string{policy.GTIDStrict: tt.strict,
 				policy.GTIDLastExecuted: tt.lastExecuted, policy.GTIDDeclarative: tt.declare} {
 				b := tt.b().GTIDControl(level)
-				d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+				d := decision.Decide(b.Assessed())
 				got := ""
 				if d.Intent != nil {
 					got = string(d.Intent.To)
@@ -62,7 +62,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 			To: scene.At("b")})
 	}
 	b := build(policy.GTIDStrict)
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent != nil ||
 		!strings.Contains(d.Message, "it is missing 5 transactions that primary a:3306 has purged") {
 		t.Error(d.Message)
 	}
@@ -74,7 +74,7 @@ func TestASwitchoverRefusesReplicasThatLackPurgedTransactions(t *testing.T) {
 		t.Error("the gap is no finding")
 	}
 	b = build(policy.GTIDDeclarative)
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil {
+	if d := decision.Decide(b.Assessed()); d.Intent == nil {
 		t.Error(d.Message)
 	}
 }
@@ -140,7 +140,7 @@ func TestAForcedPromotionNamesTheServersThatWouldSkipErrantTransactions(t *testi
 			model.KindSwitchover, ""},
 	} {
 		c := &tt.b.Ask(model.Request{ID: "r", Kind: tt.kind, To: scene.At("b"), Force: true}).Case
-		d := decision.Decide(assess.Of(c), diagnosis.Analyze(assess.Of(c)))
+		d := decision.Decide(assess.Of(c))
 		if d.Intent == nil {
 			t.Errorf("%s: %s", name, d.Message)
 			continue

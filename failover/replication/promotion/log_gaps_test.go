@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -26,7 +26,7 @@ func TestNoReplicaIsMovedAcrossAGapInTheBinaryLog(t *testing.T) {
 	} {
 		b := scene.Primary("a").Replica("b").Replica("c", scene.Has(tt.received, tt.position)).Kill("a").
 			Change("b", func(st *topology.State) { st.LogGap = gtid.MustParse(tt.gap) })
-		v := decision.Examine(assess.Of(&b.Ask(model.Request{Kind: model.KindFailover, Force: true,
+		v := explain.Examine(assess.Of(&b.Ask(model.Request{Kind: model.KindFailover, Force: true,
 			To: scene.At("b")}).Case))
 		isMove := func(s model.Step) bool { return s.Kind == model.Repoint && s.Target == scene.At("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != tt.isMoved {
@@ -40,7 +40,7 @@ func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
 		b := scene.Three().MySQLHistories(map[string]string{"a": "a:1-100", "b": "a:1-100", "c": executed}).
 			Purge("b", "a:1-90")
 		b.Inst("c").State.Sources[0].Received = b.Inst("b").State.Executed
-		v := decision.Examine(assess.Of(&b.Kill("a").
+		v := explain.Examine(assess.Of(&b.Kill("a").
 			Ask(model.Request{Kind: model.KindFailover, Force: true, To: scene.At("b")}).Case))
 		isMove := func(s model.Step) bool { return s.Kind == model.Repoint && s.Target == scene.At("c") }
 		if len(v.Plan) == 0 || slices.ContainsFunc(slices.Concat(v.Plan...), isMove) != isMoved {
@@ -52,7 +52,7 @@ func TestNoMySQLReplicaLosesARelayLogThatItCannotFetchAgain(t *testing.T) {
 func TestADeletedDomainOfThePrimaryIsNotMissing(t *testing.T) {
 	b := scene.Three().With(scene.LogsStartAt("a", "5-9-7")).
 		Change("a", func(st *topology.State) { st.Executed = st.Executed.Union(gtid.MustParse("5-9-7")) })
-	if v := decision.Examine(b.Assessed()); scene.HasFinding(&v, "SourceHasPurged") {
+	if v := explain.Examine(b.Assessed()); scene.HasFinding(&v, "SourceHasPurged") {
 		t.Error(v.Findings)
 	}
 }

@@ -22,12 +22,12 @@ func noSource(s *topology.SemiSync) { s.NoSource = true }
 func TestWithoutTheSourcePluginNoServerIsPromoted(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Replica("d").OnMySQL().SemiSync(1).ChangeSemiSync("b", noSource).
 		Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent == nil ||
 		d.Intent.To != scene.At("c") {
 		t.Errorf("the others have it: %s", d.Message)
 	}
 	b.ChangeSemiSync("c", noSource).ChangeSemiSync("d", noSource)
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r model.Refusal) bool {
 		return r.Rule == "semi_sync_plugin" && strings.Contains(r.Message, "rpl_semi_sync_source") &&
 			strings.Contains(r.Remedy, "remora doctor")
@@ -43,7 +43,7 @@ func TestWithoutTheSourcePluginNoServerIsPromoted(t *testing.T) {
 		}
 	}
 	b.Policy(func(p *policy.Policy) { p.Durability = policy.Async }).Case.Intent = nil
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil {
+	if d := decision.Decide(b.Assessed()); d.Intent == nil {
 		t.Errorf("asynchronous, nobody needs it: %s", d.Message)
 	}
 }
@@ -51,7 +51,7 @@ func TestWithoutTheSourcePluginNoServerIsPromoted(t *testing.T) {
 func TestAReplicaWithoutThePluginDoesNotCountForAcknowledgements(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").OnMySQL().SemiSync(1).ChangeSemiSync("c", scene.NoReplicaPlugin).
 		Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent == nil ||
 		d.Intent.To != scene.At("c") {
 		t.Errorf("b can acknowledge to c, and c not to b: %s", d.Message)
 	}

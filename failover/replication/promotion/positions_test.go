@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -68,7 +67,7 @@ func TestTheRefusalWithoutGTIDContainsThePositions(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.AtPosition(90, 90)).Replica("c", scene.With(func(*topology.State) {})).
 		SemiSync(1).ByPosition()
 	b.Rule("b", policy.ServerRule{Promotion: policy.MustNot}).Kill("a")
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent != nil || !strings.Contains(scene.ToJSON(d),
 		"but c:3306 has applied them up to binlog.000007:100") {
 		t.Errorf("it goes on: %s", d.Message)
@@ -108,13 +107,13 @@ func TestTransactionsOfAnUnfitServerWithoutGTIDAreLost(t *testing.T) {
 			Rule("c", policy.ServerRule{Promotion: policy.MustNot})
 	}
 	b := cluster().ByPosition().Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent == nil ||
 		d.Intent.To != scene.At("b") ||
 		!slices.Contains(d.Loss, words) {
 		t.Errorf("under async: %s, the loss is %q", d.Message, d.Loss)
 	}
 	b = cluster().SemiSync(1).ByPosition().Kill("a")
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent != nil ||
 		!strings.Contains(d.Message, words) {
 		t.Errorf("under semi-sync: %s", d.Message)
 	}
@@ -124,7 +123,7 @@ func TestSemiSyncThatWasOffRefusesWithoutGTID(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").SemiSync(1).ByPosition()
 	b.Inst("a").State.SemiSync.SourceActive = false
 	b.Kill("a")
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent != nil || !strings.Contains(d.Message, "Without GTID, Remora cannot tell which transactions") {
 		t.Errorf("it goes on: %s", d.Message)
 	}

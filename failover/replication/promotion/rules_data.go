@@ -71,7 +71,7 @@ var dataRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Finding: "DataInDoubt", Check: "doubted", Rule: model.RuleDoubted, IsWaivable: true, KeepsGuarantee: true,
+			Finding: "DataInDoubt", Check: "doubted", Rule: model.RuleDoubted, IsWaivable: true,
 			RefusalTitle: "The data on SUBJECT may differ from those of the primary",
 			Meaning: "The server lacks tables, has continued after a data error, or somebody has removed its source or changed " +
 				"its position. So it may lack rows although its GTID set is complete. A failover promotes it last, and a " +
@@ -92,7 +92,7 @@ var dataRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: model.RuleKeptCondition, IsWaivable: true, KeepsGuarantee: true,
+			Rule: model.RuleKeptCondition, IsWaivable: true,
 			RefusalTitle: "SUBJECT would become the primary with an unsafe setting",
 			Meaning: "The server does not sync each commit, and Remora may not change that. Or somebody has changed a " +
 				"variable that Remora needs in ProxySQL. A switchover is refused, and a failover records it.",

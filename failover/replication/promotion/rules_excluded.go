@@ -11,7 +11,7 @@ import (
 var excludedRules = []rule{
 	{
 		Problem: model.Problem{
-			Rule: "must_not", IsWaivable: true, KeepsGuarantee: true,
+			Rule: "must_not", IsWaivable: true,
 			RefusalTitle: "The policy forbids promoting SUBJECT",
 			Meaning:      "A rule in policy.servers, or one from `remora server promotion`, forbids the promotion.",
 			Remedy:       "Change the server's promotion rule in `policy.servers`, or with `remora server promotion`.",
@@ -23,7 +23,7 @@ var excludedRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: model.RuleDowntime, IsWaivable: true, KeepsGuarantee: true,
+			Rule: model.RuleDowntime, IsWaivable: true,
 			RefusalTitle: "SUBJECT is in downtime",
 			Meaning:      "The server is in downtime, so Remora does not promote it.",
 			Remedy:       "Run `remora server undrain --downtime-only CLUSTER SERVER`.",
@@ -72,7 +72,7 @@ var excludedRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: "delayed", IsWaivable: true, KeepsGuarantee: true,
+			Rule: "delayed", IsWaivable: true,
 			RefusalTitle: "SUBJECT is a delayed replica",
 			Meaning:      "The server is configured with a replication delay.",
 			Remedy:       "Remove the replication delay.",

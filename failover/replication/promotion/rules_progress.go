@@ -79,7 +79,7 @@ var progressRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Finding: "ReplicaLagging", Rule: model.RuleLag, IsWaivable: true, KeepsGuarantee: true,
+			Finding: "ReplicaLagging", Rule: model.RuleLag, IsWaivable: true,
 			RefusalTitle: "SUBJECT is lagging too much",
 			Meaning: "A replica is lagging by more than lag.max or readers.max_lag. Remora prefers other candidates for " +
 				"promotion. If the lag exceeds readers.max_lag, Remora also stops routing reads to the replica.",

@@ -149,7 +149,7 @@ var replicaRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Finding: "MultiSourceReplica", Rule: "channels", IsWaivable: true, KeepsGuarantee: true,
+			Finding: "MultiSourceReplica", Rule: "channels", IsWaivable: true,
 			RefusalTitle: "SUBJECT replicates from several sources",
 			Meaning: "The server replicates from several sources. Remora repoints only the channel that belongs to " +
 				"this cluster, and promotes the server only in a forced recovery.",
@@ -184,7 +184,7 @@ var replicaRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: model.RuleStoppedManually, IsWaivable: true, KeepsGuarantee: true,
+			Rule: model.RuleStoppedManually, IsWaivable: true,
 			RefusalTitle: "The SQL thread on SUBJECT was stopped manually",
 			Meaning: "A person has stopped the SQL thread, or has told it where to stop. The replica may have data that " +
 				"the next transaction deletes, so Remora does not start the thread.",

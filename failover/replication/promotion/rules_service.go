@@ -15,7 +15,7 @@ import (
 var serviceRules = []rule{
 	{
 		Problem: model.Problem{
-			Rule: "data_center", IsWaivable: true, KeepsGuarantee: true,
+			Rule: "data_center", IsWaivable: true,
 			RefusalTitle: "SUBJECT is in another data center",
 			Meaning:      "The policy does not allow promoting a server in another data center.",
 			Remedy:       "Set data_center.cross to `last_resort` or `allow` in the policy.",
@@ -30,7 +30,7 @@ var serviceRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: "region", IsWaivable: true, KeepsGuarantee: true,
+			Rule: "region", IsWaivable: true,
 			RefusalTitle: "SUBJECT is in another region",
 			Meaning:      "The policy does not allow promoting a server in another region.",
 			Remedy:       "Set data_center.cross_region to `last_resort` or `allow` in the policy.",
@@ -46,7 +46,7 @@ var serviceRules = []rule{
 	{
 		Problem: model.Problem{
 			Finding: "MultipleMajorVersionsLoggingReplicasStructureWarning", Check: "versions", Rule: model.RuleVersion,
-			IsWaivable: true, KeepsGuarantee: true,
+			IsWaivable:   true,
 			RefusalTitle: "SUBJECT runs a newer version than most replicas",
 			Meaning: "The servers run different major versions, or the cluster mixes MySQL and MariaDB. Remora does not " +
 				"promote a server that is newer than most replicas.",
@@ -66,8 +66,7 @@ var serviceRules = []rule{
 	{
 		Problem: model.Problem{
 			Finding: "StatementAndRowLoggingReplicasStructureWarning", Check: "binlog_format", Rule: "binlog_format", IsWaivable: true,
-			KeepsGuarantee: true,
-			RefusalTitle:   "Most replicas cannot replicate from SUBJECT because of binlog_format",
+			RefusalTitle: "Most replicas cannot replicate from SUBJECT because of binlog_format",
 			Meaning: "A server does not log full rows, or the servers use different values of binlog_format. A replica " +
 				"with STATEMENT cannot replicate from a server with ROW or MIXED.",
 			Why: "With statement-based logging, a statement can give a different result on a replica. Remora also needs " +
@@ -85,7 +84,7 @@ var serviceRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: model.RuleTooFewReplicas, IsWaivable: true, KeepsGuarantee: true,
+			Rule: model.RuleTooFewReplicas, IsWaivable: true,
 			RefusalTitle: "SUBJECT would have too few semi-sync replicas",
 			Meaning: "The new primary would have too few semi-sync replicas. Force lowers the wait count, or turns semi-sync " +
 				"off if no replica can follow. Remora restores it when the replicas return.",
@@ -127,7 +126,7 @@ var serviceRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Check: "semi_sync_plugin", Rule: "semi_sync_plugin", IsWaivable: true, KeepsGuarantee: true,
+			Check: "semi_sync_plugin", Rule: "semi_sync_plugin", IsWaivable: true,
 			RefusalTitle: "SUBJECT does not have the semi-sync plugin",
 			Meaning:      "The cluster uses `durability: semi_sync`, but a MySQL server is missing a semi-sync plugin.",
 			Why: "Every server needs both semi-sync plugins (source and replica), because any server can become the " +

@@ -34,7 +34,7 @@ var usabilityRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: "promotion", IsWaivable: true, KeepsGuarantee: true,
+			Rule: "promotion", IsWaivable: true,
 			RefusalTitle: "The promotion of SUBJECT failed",
 			Meaning: "This server could not be promoted during the current recovery, so Remora tries another " +
 				"candidate.",
@@ -53,8 +53,7 @@ var usabilityRules = []rule{
 	{
 		Problem: model.Problem{
 			Finding: "ReplicationLogInRefused", Check: "replication_account", Rule: "replication_account", IsWaivable: true,
-			KeepsGuarantee: true,
-			RefusalTitle:   "The replication user cannot log in to SUBJECT",
+			RefusalTitle: "The replication user cannot log in to SUBJECT",
 			Meaning: "The replication account in Remora's configuration is missing, has the wrong password, or lacks a " +
 				"privilege.",
 			Why: "After a failover, servers use this account to replicate from the new primary.",
@@ -70,7 +69,7 @@ var usabilityRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Finding: "ApplicationCannotLogIn", Rule: "users", IsWaivable: true, KeepsGuarantee: true,
+			Finding: "ApplicationCannotLogIn", Rule: "users", IsWaivable: true,
 			RefusalTitle: "An application user cannot log in to SUBJECT",
 			Meaning: "A server would refuse a new connection of a ProxySQL user. Connections in the pool can hide this. " +
 				"Remora prefers other candidates for promotion, and a replica that lacks the account receives no reads. If " +
@@ -87,7 +86,7 @@ var usabilityRules = []rule{
 	},
 	{
 		Problem: model.Problem{
-			Rule: model.RuleWrites, IsWaivable: true, KeepsGuarantee: true,
+			Rule: model.RuleWrites, IsWaivable: true,
 			RefusalTitle: "SUBJECT would block writes",
 			Meaning: "Applications would be unable to write to the server because offline_mode or transaction_read_only " +
 				"is ON, a session holds a lock, or there are too many connections.",

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -23,7 +22,7 @@ func TestABlockedPrimaryIsNotFailedOverBlindly(t *testing.T) {
 		"forced": scene.BlockedFor(time.Hour, policy.BlockedWait, "b", "c").
 			Ask(model.Request{ID: "r", Kind: model.KindFailover, Force: true}),
 	} {
-		if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil {
+		if d := decision.Decide(b.Assessed()); d.Intent != nil {
 			t.Errorf("%s: %s", name, d.Message)
 		}
 	}
@@ -37,13 +36,13 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 	}
 	b := degraded(scene.Primary("a", scene.Has("", "0-1-105")).Replica("b", scene.Has("0-1-100", "0-1-100")).
 		Replica("c", scene.Has("0-1-100", "0-1-100")))
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent != nil ||
+	if d := decision.Decide(b.Assessed()); d.Intent != nil ||
 		!strings.Contains(d.Message,
 			"b:3306 is missing 5 transactions that primary a:3306 (last seen 300 ms ago) had executed: 0-1-(101..105); semi-sync was off on the primary") {
 		t.Error(d.Message)
 	}
 	b = degraded(scene.Primary("a").Replica("b").Replica("c"))
-	if d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed())); d.Intent == nil {
+	if d := decision.Decide(b.Assessed()); d.Intent == nil {
 		t.Errorf("b has all that is known: %s", d.Message)
 	}
 }
@@ -51,7 +50,7 @@ func TestTransactionsOfADegradedPrimaryPreventAFailover(t *testing.T) {
 func TestADelayedReplicaDoesNotCountForAcknowledgements(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c", scene.Delay(time.Hour), scene.Lag(time.Hour)).SemiSync(1).
 		ChangeSemiSync("c", scene.StopAcknowledging).Kill("a")
-	d := decision.Decide(b.Assessed(), diagnosis.Analyze(b.Assessed()))
+	d := decision.Decide(b.Assessed())
 	if d.Intent != nil || !slices.ContainsFunc(d.Refusals, func(r model.Refusal) bool {
 		return strings.Contains(r.Message, "b:3306 would have too few semi-sync replicas (0")
 	}) {

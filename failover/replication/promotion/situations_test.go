@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -81,7 +80,7 @@ func TestWhichServerIsPromoted(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			d := decision.Decide(assess.Of(&tt.b.Kill("a").Case), diagnosis.Analyze(tt.b.Assessed()))
+			d := decision.Decide(assess.Of(&tt.b.Kill("a").Case))
 			if d.Intent == nil {
 				if tt.want != "" {
 					t.Errorf("nobody: %s", d.Message)

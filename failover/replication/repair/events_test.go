@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -44,7 +44,7 @@ func TestEventsFollowAfterARecovery(t *testing.T) {
 	} {
 		c := tt.b.Assessed()
 		repairs := model.Stage(repair.Repairs(c)).String()
-		isReported := slices.ContainsFunc(decision.Examine(c).Findings,
+		isReported := slices.ContainsFunc(explain.Examine(c).Findings,
 			func(x model.Finding) bool { return x.Code == "EventsLeft" })
 		isDue := c.Primary.Record.EventsDue != nil
 		if repairs != tt.repairs || isReported != tt.isReported || isDue != tt.isDue {

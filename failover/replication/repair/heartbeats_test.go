@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -49,11 +49,11 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 			st.Boot, st.ReadOnly, st.Uptime, st.Executed = "2", true, topology.Duration(time.Minute), gtid.MustParse("0-1-80")
 		}).Policy(func(p *policy.Policy) { p.Clone.Command = "copy" })
 	}
-	if v := decision.Examine(assess.Of(&restarted().Case)); v.Decision.Intent == nil ||
+	if v := explain.Examine(assess.Of(&restarted().Case)); v.Decision.Intent == nil ||
 		v.Decision.Intent.Code != assess.CodePrimaryLostTransactions {
 		t.Error(v.Decision.Message)
 	}
-	if v := decision.Examine(assess.Of(&restarted().Kill("c").Case)); v.Decision.Intent != nil ||
+	if v := explain.Examine(assess.Of(&restarted().Kill("c").Case)); v.Decision.Intent != nil ||
 		scene.Actions(v.Writes.Actions) != "read c:3306, failover b:3306" {
 		t.Errorf("c may have more: %+v", v.Writes)
 	}
@@ -73,7 +73,7 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	}
 	old := func() *scene.Builder { return scene.Primary("b").Replica("c").Orphan("a", scene.Has("", "0-1-102")) }
 	b := saved(old(), "a", "0-1-100", 2, 0)
-	if v := decision.Examine(b.Assessed()); model.Stage(v.Repairs).String() != "revert errant transactions on a:3306" ||
+	if v := explain.Examine(b.Assessed()); model.Stage(v.Repairs).String() != "revert errant transactions on a:3306" ||
 		scene.HasFinding(&v,
 			"OldPrimaryDiverged") {
 		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)

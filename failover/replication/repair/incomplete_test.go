@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -68,7 +68,7 @@ func TestARestartedPrimaryInARingStaysReadOnly(t *testing.T) {
 	b := scene.Ring().Change("a", func(st *topology.State) {
 		st.Boot, st.ReadOnly, st.Uptime = "2", true, topology.Duration(time.Minute)
 	})
-	w := decision.Examine(b.Assessed()).Writes
+	w := explain.Examine(b.Assessed()).Writes
 	if steps := repair.Repairs(b.Assessed()); len(steps) > 0 || !strings.Contains(w.Cause, "it replicates from b:3306") ||
 		!strings.Contains(scene.Actions(w.Actions), "remove_source a:3306") {
 		t.Errorf("repairs: %v; %+v", steps, w)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/test/scene"
 )
@@ -16,7 +16,7 @@ import (
 func connectingFor(d time.Duration, opts ...scene.Option) *scene.Builder {
 	opts = append([]scene.Option{scene.Threads(topology.ThreadConnecting, topology.ThreadYes)}, opts...)
 	b := scene.Primary("a").Replica("b").Replica("c", opts...)
-	for _, f := range decision.Examine(b.Assessed()).Findings {
+	for _, f := range explain.Examine(b.Assessed()).Findings {
 		b.Noticed(f.Problem(), "c", d)
 	}
 	return b

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/test/scene"
@@ -154,7 +154,7 @@ func TestWhenADivergedServerIsCloned(t *testing.T) {
 			Change("a", func(st *topology.State) { st.MayLoseCommits = true }), ""},
 		"not if it syncs them only since its restart": {saved().With(func(c *model.Input) {
 			before := scene.Three().Change("a", func(st *topology.State) { st.MayLoseCommits = true }).Kill("a")
-			scene.EndRecovery(c, &model.Recovery{Intent: *decision.Examine(assess.Of(&before.Case)).Decision.Intent,
+			scene.EndRecovery(c, &model.Recovery{Intent: *explain.Examine(assess.Of(&before.Case)).Decision.Intent,
 				Outcome: model.Succeeded})
 		}), ""},
 		"not in downtime": {saved().Downtime("a"), ""},
@@ -307,11 +307,11 @@ func TestAFinalErrorEndsTheAttemptsToClone(t *testing.T) {
 		Ledger(scene.At("c"), func(r *model.Record) {
 			r.Cloning = &model.Cloning{Donor: scene.At("b"), Since: scene.Noon.Add(-time.Minute)}
 		})
-	step := decision.Examine(b.Assessed()).Repairs[0]
+	step := explain.Examine(b.Assessed()).Repairs[0]
 	b.Case.Attempts = model.Attempts{{Step: step.Key(), Owner: model.OwnerRepair, Count: 1,
 		First: scene.Noon,
 		Last:  scene.Noon, Error: "access denied", Solution: "grant the privileges"}}
-	if again := decision.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Kind != model.Clone ||
+	if again := explain.Examine(assess.Of(&b.Pass(time.Minute).Case)).Repairs; step.Kind != model.Clone ||
 		len(again) > 0 {
 		t.Errorf("after %q failed, the repairs are %v", step, again)
 	}

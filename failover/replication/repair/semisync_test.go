@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
-	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/failover/routing"
@@ -293,7 +293,7 @@ func TestAPrimaryWithoutThePluginIsReportedAndBecomesWritableAgain(t *testing.T)
 func TestARepairRestartsAReceiverThatStillAcknowledges(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Replica("d", scene.Delay(time.Hour)).OnMySQL().SemiSync(1).
 		Change("d", func(st *topology.State) { st.SemiSync.ReplicaEnabled = false })
-	if got := model.Stage(decision.Examine(b.Assessed()).Repairs).String(); got != "set semi-sync on d:3306 (off)" {
+	if got := model.Stage(explain.Examine(b.Assessed()).Repairs).String(); got != "set semi-sync on d:3306 (off)" {
 		t.Errorf("the repairs are %q", got)
 	}
 }

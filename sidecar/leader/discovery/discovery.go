@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -173,7 +172,7 @@ func addressesIn(c *assess.Cluster) (named []topology.Addr) {
 // ForgetConsumers removes the consumers that have disconnected from the ledger, and the servers of
 // the upstream that were discovered before it was configured.
 func (s *Discovery) ForgetConsumers(ctx context.Context, c *assess.Cluster) {
-	for _, a := range append(diagnosis.DisconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Servers,
+	for _, a := range append(disconnectedConsumers(c), xslices.Filter(c.Snapshot.Route.Servers,
 		c.Upstream.Has)...) {
 		if _, err := s.Proposer.Commit(ctx, ledger.Command{Forget: &ledger.Forget{Cluster: s.Cluster, Addr: a}}); err != nil {
 			s.Log.Debug("consumer not forgotten", "server", a, "error", err)
@@ -194,4 +193,14 @@ func (s *Discovery) limit(found []topology.Addr, known int) []topology.Addr {
 	}
 	s.full = full
 	return found[:min(len(found), room)]
+}
+
+// disconnectedConsumers returns the consumers that no server lists any more.
+func disconnectedConsumers(c *assess.Cluster) []topology.Addr {
+	if c.Intent != nil || len(c.Consumers) == 0 || !c.Server(c.Snapshot.Route.Writer).Fresh() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Consumers), func(a topology.Addr) bool {
+		return slices.ContainsFunc(c.Servers, func(s *assess.Server) bool { return s.Lists(a) })
+	})
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -168,7 +167,7 @@ func (h *Heartbeats) beat(ctx context.Context) {
 	seen := h.Survey.InputOf(h.Cluster, nil, nil, nil)
 	seen.Heartbeats = h.Measured()
 	c := assess.Of(&seen)
-	plan := diagnosis.PlanHeartbeat(c)
+	plan := PlanFor(c)
 	if h.Survey.Shared() {
 		plan.Replicas = nil // the leader cannot keep a session to each of thousands of servers
 	}
@@ -213,7 +212,7 @@ func (h *Heartbeats) sampleBlockage(ctx context.Context, a topology.Addr) {
 
 // readReplicas measures the lag of the replicas, and whether they lack heartbeats. If a replica
 // cannot be read, its last measurement stays.
-func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan diagnosis.HeartbeatPlan) {
+func (h *Heartbeats) readReplicas(ctx context.Context, c *assess.Cluster, plan Plan) {
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
 	h.measureQueryAge(ctx, c)
@@ -299,7 +298,7 @@ func (h *Heartbeats) readReplica(ctx context.Context, s *assess.Server, query st
 }
 
 // write commits one heartbeat. While that takes long, it checks on the server why.
-func (h *Heartbeats) write(ctx context.Context, plan diagnosis.HeartbeatPlan, epoch uint64) {
+func (h *Heartbeats) write(ctx context.Context, plan Plan, epoch uint64) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	began, useTable := time.Now(), plan.Replicated && !time.Now().Before(h.retryAt)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -56,7 +55,7 @@ func (o *Outages) Note(ctx context.Context, c *assess.Cluster, v *model.Examinat
 		in.IsUnconfirmed = in.IsUnconfirmed && o.open.Intent.IsUnconfirmed
 		o.open, o.wasDead = &ledger.Decline{Intent: *in, Error: why}, isDead
 	case o.open != nil && haveWritesReturned(c, v) && !decision.CommitsWaitSince(c, o.open.Intent.LastBlocked):
-		if lost := diagnosis.MissingHistory(c); !lost.Empty() {
+		if lost := c.MissingHistory(); !lost.Empty() {
 			o.open.Lost = []model.LostPart{{Set: lost, Precision: model.LossEstimated, Message: fmt.Sprintf(
 				"%s returned with older data, without %s", c.PrimaryAddr, assess.ClipSet(lost))}}
 		}

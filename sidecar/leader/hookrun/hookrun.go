@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/hooks"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -128,11 +129,11 @@ func (h *Runner) PauseOf(c *model.Input) *model.Paused {
 // runHook runs one hook; place is its index among the hooks of point p.
 func (h *Runner) runHook(ctx context.Context, c *assess.Cluster, p policy.HookPoint, place int,
 	rec *model.Recovery) model.HookResult {
-	return h.Run(ctx, c, place, diagnosis.HookContextOf(c, p, rec, h.Config.Node))
+	return h.Run(ctx, c, place, hookenv.Of(c, p, rec, h.Config.Node))
 }
 
 // Run runs a hook with the values of a context, and further environment variables.
-func (h *Runner) Run(ctx context.Context, c *assess.Cluster, place int, o diagnosis.HookContext,
+func (h *Runner) Run(ctx context.Context, c *assess.Cluster, place int, o hookenv.Context,
 	env ...string) model.HookResult {
 	p, rec := o.Hook, &o.Recovery
 	hook := c.Policy.Hooks.At(p)[place]
@@ -270,7 +271,7 @@ func (h *Runner) Detect(ctx context.Context, c *assess.Cluster, findings []model
 		if seen && now.Sub(last) < DetectAgain {
 			continue
 		}
-		rec := diagnosis.RecoveryForFinding(c, x)
+		rec := decision.RecoveryForFinding(c, x)
 		h.mu.Lock()
 		h.detections[x.Server] = detection{since: rec.Intent.At}
 		h.mu.Unlock()

@@ -7,11 +7,12 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // intermediateRecovery is the repair of the replicas of a dead intermediate primary. The ledger
@@ -47,7 +48,7 @@ func (h *Runner) GateRepairs(ctx context.Context, c *assess.Cluster, v *model.Ex
 		remaining[dead] = true
 		x := h.intermediates[dead]
 		if x == nil || (!x.isRunning && !x.retryAt.IsZero() && time.Now().After(x.retryAt)) {
-			x = &intermediateRecovery{record: diagnosis.IntermediateRecovery(c, v.Findings, dead, step.Source), isRunning: true}
+			x = &intermediateRecovery{record: recoveryOfIntermediate(c, v.Findings, dead, step.Source), isRunning: true}
 			h.intermediates[dead] = x
 			h.Background.Go(func() { h.beforeIntermediate(ctx, c, x) })
 		}
@@ -103,4 +104,19 @@ func (h *Runner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoi
 		}
 	}
 	return true
+}
+
+// recoveryOfIntermediate describes for hooks that the replicas of a dead intermediate primary get the
+// source `to`.
+func recoveryOfIntermediate(c *assess.Cluster, findings []model.Finding, dead, to topology.Addr) model.Recovery {
+	x, ok := xslices.Find(findings, func(x model.Finding) bool {
+		return x.Server == dead && x.Problem() == "DeadIntermediateMaster"
+	})
+	if !ok {
+		x = model.Finding{Code: "DeadIntermediateMaster", Server: dead, Message: string(dead) + " is dead"}
+	}
+	x.Recovery = model.KindFailover
+	r := decision.RecoveryForFinding(c, x)
+	r.Intent.ID, r.Intent.To = r.Intent.ID+"-"+string(dead), to
+	return r
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -90,7 +89,7 @@ func (r *Recovery) Advance(ctx context.Context, c *assess.Cluster, stages []mode
 		}
 		return true
 	}
-	if len(stages) == 0 || diagnosis.AwaitsWritableProxy(c, stages[0]) {
+	if len(stages) == 0 || AwaitsWritableProxy(c, stages[0]) {
 		return false
 	}
 	if changesDirection(stages[0]) && len(r.optionalTasks()) > 0 {
@@ -279,14 +278,14 @@ func (r *Recovery) CommandOf(c *assess.Cluster, step model.Step, steps []model.S
 			Lost:            c.LostTransactions(),
 			MissingReplicas: c.MissingReplicas(c.Intent.To), PendingHooks: hookrun.DueHooks(c.Input, model.Succeeded),
 			Error:       plan.NewPrimaryDeath(c),
-			CommittedAt: c.SeenCommits().First, AwaitsCommit: diagnosis.AwaitsCommit(c),
+			CommittedAt: c.SeenCommits().First, AwaitsCommit: awaitsCommit(c),
 		}
-		if diagnosis.HasNoCommit(c) {
+		if HasNoCommit(c) {
 			cmd.Conclude.Outcome = model.NoCommit
 		}
 	}
 	if cmd.Conclude != nil {
-		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = diagnosis.WriteInterruption(c)
+		cmd.Conclude.WritesHeldAt, cmd.Conclude.WritesOpenedAt = writeInterruption(c)
 	}
 	return cmd
 }

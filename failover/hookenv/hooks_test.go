@@ -1,4 +1,4 @@
-package diagnosis_test
+package hookenv_test
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
+	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -17,7 +18,7 @@ import (
 )
 
 // failedOver returns the values after a failover from a to b. The replica c does not follow b.
-func failedOver() diagnosis.HookContext {
+func failedOver() hookenv.Context {
 	b := scene.Primary("b").Replica("d").Orphan("c").Orphan("a").Downtime("a")
 	rec := model.Recovery{
 		Intent: model.Intent{
@@ -28,7 +29,7 @@ func failedOver() diagnosis.HookContext {
 		},
 		Outcome: model.Succeeded, To: scene.At("b"),
 	}
-	return diagnosis.HookContextOf(b.Assessed(), policy.AfterFailover, &rec, "s1")
+	return hookenv.Of(b.Assessed(), policy.AfterFailover, &rec, "s1")
 }
 
 func TestExpand(t *testing.T) {
@@ -53,7 +54,7 @@ func TestExpand(t *testing.T) {
 	ring.Recovery.Intent.Code = "DeadCoMasterAndSomeReplicas"
 	for _, tt := range []struct {
 		name, command, want string
-		o                   diagnosis.HookContext
+		o                   hookenv.Context
 	}{
 		{"nothing to replace", "echo up", "echo up", after},
 		{"what failed", "x {failureType} {failedHost}:{failedPort} of {failureCluster} ({failureClusterAlias})",
@@ -132,13 +133,13 @@ func TestLongValuesAreShortened(t *testing.T) {
 func TestDetected(t *testing.T) {
 	b := scene.Primary("a").Replica("b").Replica("c").Kill("a")
 	findings := diagnosis.Analyze(b.Assessed())
-	d := decision.Decide(b.Assessed(), findings)
-	rec := diagnosis.RecoveryForFinding(b.Assessed(), findings[0])
+	d := decision.Decide(b.Assessed())
+	rec := decision.RecoveryForFinding(b.Assessed(), findings[0])
 	if d.Intent == nil || rec.Intent.ID != d.Intent.ID || rec.Intent.From != d.Intent.From ||
 		!slices.Equal(rec.Intent.Replicas, d.Intent.Replicas) || len(rec.Intent.Replicas) != 2 {
 		t.Errorf("detected %+v, decided %+v", rec.Intent, d.Intent)
 	}
-	o := diagnosis.HookContextOf(b.Assessed(), policy.OnDetection, &rec, "s1")
+	o := hookenv.Of(b.Assessed(), policy.OnDetection, &rec, "s1")
 	if got := o.Expand("{failureType} {failedHost} {countReplicas} [{successorHost}]"); got != "DeadMaster a 2 []" {
 		t.Error(got)
 	}

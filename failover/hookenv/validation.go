@@ -1,4 +1,4 @@
-package diagnosis
+package hookenv
 
 import (
 	"errors"

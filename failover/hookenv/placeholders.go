@@ -1,4 +1,6 @@
-package diagnosis
+// Package hookenv has the values that a hook gets, as placeholders and as variables of its
+// environment. Their names are those of orchestrator.
+package hookenv
 
 import (
 	"cmp"
@@ -12,13 +14,14 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// HookContext contains the values for a hook: the state of the recovery. For [policy.OnDetection]
+// Context contains the values for a hook: the state of the recovery. For [policy.OnDetection]
 // it is the recovery that the finding would start.
-type HookContext struct {
+type Context struct {
 	Hook     policy.HookPoint
 	Node     string // the leader, which runs the hook
 	Recovery model.Recovery
@@ -33,9 +36,9 @@ type HookContext struct {
 	Alias string
 }
 
-// HookContextOf returns the values for a hook of a recovery.
-func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, node string) HookContext {
-	o := HookContext{
+// Of returns the values for a hook of a recovery.
+func Of(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, node string) Context {
+	o := Context{
 		Hook: p, Node: node, Recovery: *r,
 		Downtimed: c.Downtime(r.Intent.From) != nil, Automatic: c.Policy.Failover == policy.Automatic,
 	}
@@ -57,40 +60,14 @@ func HookContextOf(c *assess.Cluster, p policy.HookPoint, r *model.Recovery, nod
 	return o
 }
 
-// RecoveryForFinding is the recovery that a finding would start, for an [HookContext] before it has
-// started.
-func RecoveryForFinding(c *assess.Cluster, x model.Finding) model.Recovery {
-	return model.Recovery{Intent: model.Intent{
-		ID: NewID(c), Cluster: c.Snapshot.Cluster, Kind: x.Recovery, From: x.Server, Reason: x.Message,
-		At:      c.Snapshot.TakenAt,
-		Failure: model.Failure{Code: x.Code, Evidence: x.Evidence},
-		Origin:  model.Origin{Replicas: ReplicaAddrs(c, x.Server)},
-	}}
-}
-
-// IntermediateRecovery describes for hooks that the replicas of a dead intermediate primary get the
-// source `to`.
-func IntermediateRecovery(c *assess.Cluster, findings []model.Finding, dead, to topology.Addr) model.Recovery {
-	x, ok := xslices.Find(findings, func(x model.Finding) bool {
-		return x.Server == dead && x.Problem() == "DeadIntermediateMaster"
-	})
-	if !ok {
-		x = model.Finding{Code: "DeadIntermediateMaster", Server: dead, Message: string(dead) + " is dead"}
-	}
-	x.Recovery = model.KindFailover
-	r := RecoveryForFinding(c, x)
-	r.Intent.ID, r.Intent.To = r.Intent.ID+"-"+string(dead), to
-	return r
-}
-
-// ExampleHookContext returns the values that a hook would get if a failover or switchover to the
+// Example returns the values that a hook would get if a failover or switchover to the
 // best candidate started now.
-func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookContext {
+func Example(c *assess.Cluster, p policy.HookPoint, node string) Context {
 	kind := model.KindFailover
 	if p == policy.BeforeSwitchover || p == policy.AfterSwitchover {
 		kind = model.KindSwitchover
 	}
-	rec := RecoveryForFinding(c, model.Finding{Code: "DeadMaster", Server: c.PrimaryAddr, Recovery: kind,
+	rec := decision.RecoveryForFinding(c, model.Finding{Code: "DeadMaster", Server: c.PrimaryAddr, Recovery: kind,
 		Message: "this is only a test; no real event has occurred"})
 	ch := promotion.Choose(c, promotion.CurrentRequest(c))
 	if ch.Best != nil {
@@ -102,16 +79,16 @@ func ExampleHookContext(c *assess.Cluster, p policy.HookPoint, node string) Hook
 	case policy.OnFailure:
 		rec.Outcome, rec.Error = model.Aborted, "this is a test: nothing has failed"
 	}
-	o := HookContextOf(c, p, &rec, node)
+	o := Of(c, p, &rec, node)
 	o.MissingReplicas = nil // they still follow the old primary
 	return o
 }
 
-// TestHookContext is [ExampleHookContext] for a hook that really runs. The failed server does not
+// ForTest is [Example] for a hook that really runs. The failed server does not
 // exist, and its successor is the present primary. So a hook that ignores the test fences no
 // server, and sends no client elsewhere.
-func TestHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookContext {
-	o := ExampleHookContext(c, p, node)
+func ForTest(c *assess.Cluster, p policy.HookPoint, node string) Context {
+	o := Example(c, p, node)
 	o.Recovery.Intent.From, o.Recovery.Intent.To, o.Recovery.Intent.Replicas = "test.invalid:3306", c.PrimaryAddr, nil
 	o.Alias = ""
 	if o.Recovery.To != "" {
@@ -120,13 +97,8 @@ func TestHookContext(c *assess.Cluster, p policy.HookPoint, node string) HookCon
 	return o
 }
 
-// ReplicaAddrs returns the addresses of the replicas of a, by their last readings.
-func ReplicaAddrs(c *assess.Cluster, a topology.Addr) []topology.Addr {
-	return xslices.Map(c.ReplicasOf(a), func(r *assess.Server) topology.Addr { return r.Addr })
-}
-
 // successor returns the current or planned new primary; "" if there is none.
-func (o *HookContext) successor() topology.Addr {
+func (o *Context) successor() topology.Addr {
 	switch {
 	case o.Hook.IsBefore():
 		return o.Recovery.Intent.To
@@ -141,15 +113,15 @@ func (o *HookContext) successor() topology.Addr {
 type placeholder struct {
 	name  string
 	own   bool // only Remora has it; the others are also placeholders of orchestrator
-	value func(o *HookContext) string
+	value func(o *Context) string
 }
 
 // placeholders lists them all. If orchestrator has a value that Remora does not know, it is empty.
 var placeholders = []placeholder{
-	{"failureType", false, func(o *HookContext) string {
+	{"failureType", false, func(o *Context) string {
 		return cmp.Or(string(o.Recovery.Intent.Code), "DeadMaster") // orchestrator's value for a requested failover
 	}},
-	{"instanceType", false, func(o *HookContext) string {
+	{"instanceType", false, func(o *Context) string {
 		switch {
 		case o.Hook.IsIntermediate():
 			return "intermediate-master"
@@ -158,12 +130,12 @@ var placeholders = []placeholder{
 		}
 		return "master"
 	}},
-	{"isMaster", false, func(o *HookContext) string {
+	{"isMaster", false, func(o *Context) string {
 		return strconv.FormatBool(!o.coPrimary() && !o.Hook.IsIntermediate())
 	}},
-	{"isCoMaster", false, func(o *HookContext) string { return strconv.FormatBool(o.coPrimary()) }},
-	{"failureDescription", false, func(o *HookContext) string { return o.Recovery.Intent.Reason }},
-	{"command", false, func(o *HookContext) string {
+	{"isCoMaster", false, func(o *Context) string { return strconv.FormatBool(o.coPrimary()) }},
+	{"failureDescription", false, func(o *Context) string { return o.Recovery.Intent.Reason }},
+	{"command", false, func(o *Context) string {
 		switch in := &o.Recovery.Intent; {
 		case in.Kind == model.KindSwitchover:
 			return "graceful-master-takeover"
@@ -175,48 +147,48 @@ var placeholders = []placeholder{
 			return "force-master-failover"
 		}
 	}},
-	{"failedHost", false, func(o *HookContext) string { return host(o.Recovery.Intent.From) }},
-	{"failedPort", false, func(o *HookContext) string { return port(o.Recovery.Intent.From) }},
-	{"failureCluster", false, func(o *HookContext) string { return string(o.Recovery.Intent.From) }},
-	{"failureClusterAlias", false, func(o *HookContext) string { return o.Recovery.Intent.Cluster }},
-	{"failureClusterDomain", false, func(*HookContext) string { return "" }},
-	{"countReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.Recovery.Intent.Replicas)) }},
-	{"replicaHosts", false, func(o *HookContext) string { return commas(o.Recovery.Intent.Replicas) }},
-	{"isDowntimed", false, func(o *HookContext) string { return strconv.FormatBool(o.Downtimed) }},
-	{"autoMasterRecovery", false, func(o *HookContext) string { return strconv.FormatBool(o.Automatic) }},
-	{"autoIntermediateMasterRecovery", false, func(*HookContext) string { return "true" }}, // a repair, always on
-	{"orchestratorHost", false, func(o *HookContext) string { return o.Node }},
-	{"recoveryUID", false, func(o *HookContext) string { return o.Recovery.Intent.ID }},
-	{"isSuccessful", false, func(o *HookContext) string { return strconv.FormatBool(o.Recovery.Outcome.HasPromoted()) }},
-	{"successorHost", false, func(o *HookContext) string { return host(o.successor()) }},
-	{"successorPort", false, func(o *HookContext) string { return port(o.successor()) }},
-	{"successorAlias", false, func(o *HookContext) string { return cmp.Or(o.Alias, host(o.successor())) }},
-	{"successorBinlogCoordinates", false, func(o *HookContext) string { return o.Position }},
-	{"lostReplicas", false, func(o *HookContext) string { return commas(o.MissingReplicas) }},
-	{"countLostReplicas", false, func(o *HookContext) string { return strconv.Itoa(len(o.MissingReplicas)) }},
+	{"failedHost", false, func(o *Context) string { return host(o.Recovery.Intent.From) }},
+	{"failedPort", false, func(o *Context) string { return port(o.Recovery.Intent.From) }},
+	{"failureCluster", false, func(o *Context) string { return string(o.Recovery.Intent.From) }},
+	{"failureClusterAlias", false, func(o *Context) string { return o.Recovery.Intent.Cluster }},
+	{"failureClusterDomain", false, func(*Context) string { return "" }},
+	{"countReplicas", false, func(o *Context) string { return strconv.Itoa(len(o.Recovery.Intent.Replicas)) }},
+	{"replicaHosts", false, func(o *Context) string { return commas(o.Recovery.Intent.Replicas) }},
+	{"isDowntimed", false, func(o *Context) string { return strconv.FormatBool(o.Downtimed) }},
+	{"autoMasterRecovery", false, func(o *Context) string { return strconv.FormatBool(o.Automatic) }},
+	{"autoIntermediateMasterRecovery", false, func(*Context) string { return "true" }}, // a repair, always on
+	{"orchestratorHost", false, func(o *Context) string { return o.Node }},
+	{"recoveryUID", false, func(o *Context) string { return o.Recovery.Intent.ID }},
+	{"isSuccessful", false, func(o *Context) string { return strconv.FormatBool(o.Recovery.Outcome.HasPromoted()) }},
+	{"successorHost", false, func(o *Context) string { return host(o.successor()) }},
+	{"successorPort", false, func(o *Context) string { return port(o.successor()) }},
+	{"successorAlias", false, func(o *Context) string { return cmp.Or(o.Alias, host(o.successor())) }},
+	{"successorBinlogCoordinates", false, func(o *Context) string { return o.Position }},
+	{"lostReplicas", false, func(o *Context) string { return commas(o.MissingReplicas) }},
+	{"countLostReplicas", false, func(o *Context) string { return strconv.Itoa(len(o.MissingReplicas)) }},
 
-	{"hook", true, func(o *HookContext) string { return string(o.Hook) }},
-	{"kind", true, func(o *HookContext) string { return string(o.Recovery.Intent.Kind) }},
-	{"epoch", true, func(o *HookContext) string {
+	{"hook", true, func(o *Context) string { return string(o.Hook) }},
+	{"kind", true, func(o *Context) string { return string(o.Recovery.Intent.Kind) }},
+	{"epoch", true, func(o *Context) string {
 		return phrase.When(o.Recovery.Intent.Epoch != 0, "%d", o.Recovery.Intent.Epoch) // 0: not committed yet
 	}},
-	{"outcome", true, func(o *HookContext) string { return string(o.Recovery.Outcome) }},
-	{"error", true, func(o *HookContext) string { return o.Recovery.Error }},
-	{"askedBy", true, func(o *HookContext) string { return o.Recovery.Intent.By }},
+	{"outcome", true, func(o *Context) string { return string(o.Recovery.Outcome) }},
+	{"error", true, func(o *Context) string { return o.Recovery.Error }},
+	{"askedBy", true, func(o *Context) string { return o.Recovery.Intent.By }},
 }
 
 // olderNames are old names in orchestrator, which existing hooks still use.
 var olderNames = map[string]string{"countSlaves": "countReplicas", "slaveHosts": "replicaHosts",
 	"lostSlaves": "lostReplicas"}
 
-func (o *HookContext) coPrimary() bool {
+func (o *Context) coPrimary() bool {
 	return strings.HasPrefix(string(o.Recovery.Intent.Code), "DeadCoMaster")
 }
 
 // Expand replaces the placeholders of a command. Each value becomes one word that is neither an
 // option nor an assignment: only letters, digits and _ . , : / @ % + - remain, and other characters
 // become _. The environment contains the original values.
-func (o *HookContext) Expand(command string) string {
+func (o *Context) Expand(command string) string {
 	return braces.ReplaceAllStringFunc(command, func(word string) string {
 		if p := findPlaceholder(word[strings.IndexByte(word, '{')+1 : len(word)-1]); p != nil && word[0] == '{' {
 			return harmful.ReplaceAllString(p.bounded(o), "_")
@@ -226,7 +198,7 @@ func (o *HookContext) Expand(command string) string {
 }
 
 // Environment lists NAME=value: ORC_… as orchestrator does, then REMORA_…
-func (o *HookContext) Environment() []string {
+func (o *Context) Environment() []string {
 	return xslices.Map(placeholders, func(p placeholder) string {
 		return p.variable() + "=" + strings.ReplaceAll(p.bounded(o), "\x00", "_")
 	})
@@ -237,7 +209,7 @@ func (o *HookContext) Environment() []string {
 const valueLimit = 16 << 10
 
 // bounded shortens a value to this limit. GTID sets can be longer.
-func (p *placeholder) bounded(o *HookContext) string {
+func (p *placeholder) bounded(o *Context) string {
 	v := p.value(o)
 	if len(v) <= valueLimit {
 		return v

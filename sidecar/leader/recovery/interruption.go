@@ -1,4 +1,4 @@
-package diagnosis
+package recovery
 
 import (
 	"slices"
@@ -8,16 +8,14 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
+	"github.com/remora-ha/remora/sidecar/leader/heartbeat"
 )
 
-// WriteInterruption is when the first proxy held writes for the open recovery, and when the last
+// writeInterruption is when the first proxy held writes for the open recovery, and when the last
 // one opened for the new primary. Zero: not known, or not yet.
-func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
+func writeInterruption(c *assess.Cluster) (held, opened time.Time) {
 	in, all := c.Intent, true
 	for _, p := range c.Snapshot.Proxies {
-		if p.WritesHeldAt.After(in.At) && (held.IsZero() || p.WritesHeldAt.Before(held)) {
-			held = p.WritesHeldAt
-		}
 		if p.WritesOpenedAt.After(opened) {
 			opened = p.WritesOpenedAt
 		}
@@ -25,18 +23,18 @@ func WriteInterruption(c *assess.Cluster) (held, opened time.Time) {
 	}
 	// The interruption has not ended while clients cannot log in. After a
 	// failover they may also miss a database.
-	refusesUsers := c.DescribeFailingLogins(in.To) != nil || describeUsersAtRisk(c, in.From, in.To) != nil
+	refusesUsers := c.DescribeFailingLogins(in.To) != nil || c.DescribeUsersAtRisk(in.From, in.To) != nil
 	lacksData := in.Kind == model.KindFailover && c.MissingDatabase(in.To, in.From) != ""
 	if !all || refusesUsers || lacksData {
 		opened = time.Time{}
 	}
-	return held, opened
+	return c.Snapshot.FirstHeldAfter(in.At), opened
 }
 
-// AwaitsCommit reports whether the new primary has not committed yet, although a heartbeat or a
+// awaitsCommit reports whether the new primary has not committed yet, although a heartbeat or a
 // client should. Without either, the test write of the promotion is the last evidence.
-func AwaitsCommit(c *assess.Cluster) bool {
-	hasHeartbeats := c.Heartbeats.Primary != "" && c.Heartbeats.Unavailable == "" && PlanHeartbeat(c).Replicated
+func awaitsCommit(c *assess.Cluster) bool {
+	hasHeartbeats := c.Heartbeats.Primary != "" && c.Heartbeats.Unavailable == "" && heartbeat.PlanFor(c).Replicated
 	return c.SeenCommits().First.IsZero() && (hasHeartbeats || HasNoCommit(c))
 }
 
@@ -80,7 +78,7 @@ func AwaitsWritableProxy(c *assess.Cluster, next model.Stage) bool {
 	if c.IsDead(c.Intent.To) || c.Snapshot.TakenAt.Sub(c.FirstSeen.Route) >= limit {
 		return false
 	}
-	if next[0].Kind == model.Conclude && AwaitsCommit(c) && !HasNoCommit(c) {
+	if next[0].Kind == model.Conclude && awaitsCommit(c) && !HasNoCommit(c) {
 		return true
 	}
 	return slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {

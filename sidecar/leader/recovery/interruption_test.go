@@ -1,10 +1,9 @@
-package diagnosis_test
+package recovery
 
 import (
 	"testing"
 	"time"
 
-	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/test/scene"
@@ -21,7 +20,7 @@ func TestTheInterruptionContinuesWhileNoReplicaConnects(t *testing.T) {
 		for i := range b.Case.Snapshot.Proxies {
 			b.Case.Snapshot.Proxies[i].WritesOpenedAt = b.Case.FirstSeen.Route
 		}
-		if isBlocked := diagnosis.HasNoCommit(b.Assessed()); isBlocked == hasEnded {
+		if isBlocked := HasNoCommit(b.Assessed()); isBlocked == hasEnded {
 			t.Errorf("%s after the route: blocked is %t", routed, isBlocked)
 		}
 	}
@@ -39,23 +38,23 @@ func TestTheRecoveryEndsAfterTheProxiesHaveOpened(t *testing.T) {
 		proxies[i].WritesHeldAt, proxies[i].WritesOpenedAt = scene.Noon.Add(-time.Duration(500+i)*time.Millisecond),
 			scene.Noon.Add(-time.Duration(50+i)*time.Millisecond)
 	}
-	held, opened := diagnosis.WriteInterruption(b.Assessed())
+	held, opened := writeInterruption(b.Assessed())
 	if !held.Equal(proxies[2].WritesHeldAt) || !opened.Equal(proxies[0].WritesOpenedAt) ||
-		diagnosis.AwaitsWritableProxy(b.Assessed(), end) {
+		AwaitsWritableProxy(b.Assessed(), end) {
 		t.Errorf("all are open: held %s, opened %s", held, opened)
 	}
 	proxies[1].Mode = topology.Paused
-	if _, opened := diagnosis.WriteInterruption(b.Assessed()); !opened.IsZero() ||
-		!diagnosis.AwaitsWritableProxy(b.Assessed(), end) ||
-		diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}) {
+	if _, opened := writeInterruption(b.Assessed()); !opened.IsZero() ||
+		!AwaitsWritableProxy(b.Assessed(), end) ||
+		AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}) {
 		t.Errorf("one is closed: opened %s", opened)
 	}
 	proxies[1].Silent = true
-	if diagnosis.AwaitsWritableProxy(b.Assessed(), end) {
+	if AwaitsWritableProxy(b.Assessed(), end) {
 		t.Error("a silent sidecar is waited for")
 	}
 	proxies[1].Silent, b.Case.FirstSeen.Route = false, scene.Noon.Add(-model.OpeningTime)
-	if diagnosis.AwaitsWritableProxy(b.Assessed(), end) {
+	if AwaitsWritableProxy(b.Assessed(), end) {
 		t.Error("it waits for too long")
 	}
 }
@@ -75,7 +74,7 @@ func TestMovesWaitForTheProxiesOnlyIfNoCommitNeedsThem(t *testing.T) {
 		b.Case.Intent = &model.Intent{ID: "main-11", Kind: model.KindSwitchover, From: scene.At("a"), To: scene.At("b"),
 			Epoch: b.Case.Snapshot.Route.Epoch - 1, At: scene.Noon.Add(-time.Second)}
 		b.Case.FirstSeen.Route, b.Case.Snapshot.Proxies[1].Mode = scene.Noon.Add(-c.routed), topology.Paused
-		if got := diagnosis.AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}); got != c.waits {
+		if got := AwaitsWritableProxy(b.Assessed(), model.Stage{{Kind: model.Repoint}}); got != c.waits {
 			t.Errorf("%s: the move waits: %v", name, got)
 		}
 	}
