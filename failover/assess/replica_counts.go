@@ -62,8 +62,8 @@ func (c *Cluster) CountReplicas(source topology.Addr) ReplicaCounts {
 	return t
 }
 
-// MovedReplicas lists the replicas of the primary that the open recovery has already moved to the new one,
-// and the new one once it is promoted.
+// MovedReplicas lists the replicas of the primary that the open recovery has already moved to the
+// new one, and the new one once it is promoted.
 func (c *Cluster) MovedReplicas() []*Server {
 	in := c.Intent
 	if in == nil || c.IsNewRouteCommitted() || c.Server(in.To) == nil || c.ReplicatesFrom(in.To, c.PrimaryAddr) {

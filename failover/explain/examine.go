@@ -49,7 +49,7 @@ func describeDecision(c *assess.Cluster, v *model.Examination) {
 	if d.Intent != nil {
 		catalogue.DescribeOverridden(v.Cluster, d.Intent.To, d.Overridden)
 	}
-	if d.Message == "" {
+	if d.IsIdle {
 		describeIdle(c, v)
 	}
 }

@@ -80,6 +80,8 @@ type Decision struct {
 	// Wait is true if the decision may change without an operator, for example when a replica has
 	// caught up.
 	Wait bool `json:"wait,omitempty"`
+	// IsIdle is true if no recovery is open, due or requested. Package explain then sets Message.
+	IsIdle bool `json:"-"`
 }
 
 // Check is the result of one precondition.

@@ -25,13 +25,13 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -316,7 +316,7 @@ func switchoverRequest(op *model.Operation) *model.Request {
 func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := explain.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
+	d := decision.Decide(c.With(func(x *model.Input) { x.Request = r }))
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]

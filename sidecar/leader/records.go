@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/leader/recovery"
 )
 
 // largestRecord limits an encoded record, in bytes. A replica can report huge GTID sets, which must

@@ -19,7 +19,7 @@ var promises = []struct {
 	page  string
 	as    string // how the page spells a word
 }{
-	{"every placeholder of a hook is documented", []string{"failover/explain/diagnosis/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/optional/hooks.md", "`{%s}`"},
+	{"every placeholder of a hook is documented", []string{"failover/hookenv/placeholders.go"}, `(?m)^\t\{"(\w+)", (?:true|false)`, "docs/optional/hooks.md", "`{%s}`"},
 	{"every hook's key is documented", []string{"failover/model/policy/hooks.go"}, `yaml:"(\w+)`, "docs/optional/hooks.md", "`%s`"},
 	{"every key is in config.yaml", []string{"sidecar/config/*.go", "failover/model/policy/*.go", "mysql/session/*.go", "proxysql/*.go", "httpapi/access/*.go"}, `yaml:"(\w+)`, "config.yaml", "%s:"},
 	{"every privilege is documented", []string{"mysql/accounts/grants.go"}, `"([A-Z]{3,}(?:[ _][A-Z]+)*)"`, "docs/reference/privileges.md", "%s"},

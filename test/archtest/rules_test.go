@@ -29,10 +29,10 @@ var rules = []rule{
 	{pkg: "failover/explain/catalogue", pure: true,
 		imports: "failover/model failover/model/phrase failover/model/topology failover/replication/promotion"},
 	{pkg: "failover/assess", pure: true, imports: model,
-		tests: "failover/replication/decision test/scene"},
+		tests: "failover/replication/decision test/scene failover/explain/catalogue"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair " +
-			"failover/routing test/scene"},
+			"failover/routing test/scene failover/explain/catalogue"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
@@ -62,7 +62,8 @@ var rules = []rule{
 		tests: "failover/explain/diagnosis test/scene",
 	},
 	{pkg: "failover/hookenv", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/replication/promotion", tests: "test/scene"},
+		imports: model + "failover/assess failover/replication/decision failover/replication/promotion", tests: "test/scene " +
+			"failover/explain/diagnosis"},
 	{pkg: "failover/explain", pure: true, imports: model + "failover/assess failover/explain/catalogue " +
 		"failover/explain/diagnosis failover/replication/decision failover/replication/plan failover/replication/repair"},
 	{pkg: "failover/kind", pure: true,
@@ -78,7 +79,8 @@ var rules = []rule{
 		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
+		"failover/explain/catalogue"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -157,7 +159,7 @@ var rules = []rule{
 	{
 		pkg: "httpapi/server",
 		imports: model + "api api/diagnostics api/event failover/replication/promotion httpapi/access internal/async " +
-			"doctor raft/ledger httpapi/orchestrator httpapi/peer httpapi/report",
+			"doctor raft/ledger httpapi/orchestrator httpapi/peer httpapi/report failover/explain/catalogue",
 	},
 	{
 		pkg: "proxysql",
@@ -224,7 +226,8 @@ var rules = []rule{
 	{pkg: "sidecar/offline",
 		imports: model + "api api/diagnostics doctor failover/assess failover/explain/diagnosis failover/kind internal/async " +
 			"internal/host mysql mysql/probe mysql/session proxysql raft/consensus raft/ledger sidecar/checkup " +
-			"sidecar/config sidecar/greeter sidecar/leader sidecar/lease sidecar/member sidecar/proxy sidecar/status"},
+			"sidecar/config sidecar/greeter sidecar/leader sidecar/lease sidecar/member sidecar/proxy sidecar/status " +
+			"failover/explain failover/replication/decision"},
 	{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
@@ -259,17 +262,19 @@ var rules = []rule{
 	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess internal/sample " +
 		"raft/consensus raft/ledger sidecar/config sidecar/monitor sidecar/reporting"},
 	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess internal/async " +
-		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey"},
+		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey",
+		tests: "test/scene"},
 	{pkg: "sidecar/leader/history", imports: model + "github.com/prometheus/client_golang failover/assess " +
 		"failover/explain/diagnosis failover/replication/decision raft/consensus raft/ledger " +
 		"sidecar/leader/hookrun"},
 	{pkg: "sidecar/leader/hookrun", imports: model + "api/event failover/assess failover/explain/diagnosis " +
 		"failover/replication/repair internal/async internal/hooks raft/consensus raft/ledger sidecar/config " +
-		"sidecar/events sidecar/reporting", tests: "test/fake"},
+		"sidecar/events sidecar/reporting failover/hookenv failover/replication/decision", tests: "test/fake"},
 	{pkg: "sidecar/leader/recovery", imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
 		"failover/replication/decision failover/replication/plan failover/routing httpapi/peer internal/async" +
 		" raft/consensus raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner " +
-		"sidecar/leader/survey sidecar/reporting"},
+		"sidecar/leader/survey sidecar/reporting sidecar/leader/heartbeat",
+		tests: "test/scene"},
 	{pkg: "sidecar/leader/runner", imports: model + "failover/standby internal/async raft/consensus raft/ledger " +
 		"sidecar/config sidecar/monitor", tests: "test/fake"},
 	{pkg: "sidecar/leader/survey", imports: model + "httpapi/peer internal/async raft/ledger sidecar/config sidecar/lease " +
@@ -286,7 +291,7 @@ var rules = []rule{
 			"sidecar/leader/heartbeat sidecar/leader/history sidecar/leader/hookrun sidecar/leader/recovery " +
 			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
-			"github.com/prometheus/client_golang",
+			"github.com/prometheus/client_golang failover/explain failover/hookenv failover/explain/catalogue",
 		tests: "proxysql test/fake test/scene github.com/prometheus/common",
 	},
 	{
@@ -325,7 +330,8 @@ var rules = []rule{
 			"api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/kind failover/replication/promotion internal/atomicfile cli/importer raft/ledger cli/setup cli/tables " +
 			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config sidecar/offline " +
-			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
+			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3 " +
+			"failover/explain failover/hookenv failover/explain/catalogue",
 		tests: "httpapi/peer httpapi/server sidecar/status",
 	},
 	{pkg: "cmd/remora", imports: "cli"},
@@ -341,7 +347,8 @@ var rules = []rule{
 	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/answers", imports: "test/lab github.com/go-sql-driver/mysql", tests: "api failover/model test/fleet"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
-	{pkg: "test/archtest", tests: model},
+	{pkg: "test/archtest", tests: model,
+		tests: "failover/explain/catalogue"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"test/websites sidecar/config"},
 	{pkg: "test/websites", imports: "test/lab"},
@@ -374,15 +381,16 @@ var rules = []rule{
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
 	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints " +
-		"test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp golang.org/x/sync"},
+		"test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp golang.org/x/sync failover/explain"},
 	{pkg: "test/scene", imports: model +
 		"failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
-		"failover/routing pgregory.net/rapid"},
+		"failover/routing pgregory.net/rapid failover/explain"},
 	{
 		pkg: "tools/generate",
 		imports: model + "api api/diagnostics failover/explain/diagnosis failover/kind failover/replication/promotion cli " +
 			"doctor " +
-			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag",
+			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag " +
+			"failover/explain/catalogue",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},
 	{pkg: "tools/generate/cmd/manuals", imports: "cli github.com/spf13/cobra"},

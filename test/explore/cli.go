@@ -13,7 +13,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
-	"github.com/remora-ha/remora/failover/replication/plan"
 )
 
 // The types in this file are the parts of the CLI's JSON output that the test reads.

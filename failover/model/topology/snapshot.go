@@ -354,7 +354,8 @@ func (s *Snapshot) WasFencedBefore(t time.Time, epoch uint64) bool {
 	})
 }
 
-// FirstHeldAfter returns when the first proxy stopped sending writes after a time; zero if none has.
+// FirstHeldAfter returns when the first proxy stopped sending writes after a time; zero if none
+// has.
 func (s *Snapshot) FirstHeldAfter(t time.Time) (first time.Time) {
 	for _, p := range s.Proxies {
 		if p.WritesHeldAt.After(t) && (first.IsZero() || p.WritesHeldAt.Before(first)) {

@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/failover/routing"
 )
 
-// FailoverBlockers returns the reasons that prevent an automatic failover, whether the primary is dead or
-// not.
+// FailoverBlockers returns the reasons that prevent an automatic failover, whether the primary is
+// dead or not.
 func FailoverBlockers(c *assess.Cluster) []model.Refusal {
 	if c.PrimaryAddr == "" || c.Intent != nil {
 		return nil

@@ -17,7 +17,7 @@ import (
 
 // Decide returns the recovery that starts now, or the reasons why none starts. While an intent is
 // open, no second recovery starts. The request of an operator has priority over an automatic
-// failover. The message is empty if there is nothing to decide.
+// failover.
 func Decide(c *assess.Cluster) model.Decision {
 	d := decideByState(c)
 	if in := d.Intent; in != nil && len(in.LackingErrant) > 0 {
@@ -47,7 +47,7 @@ func decideByState(c *assess.Cluster) model.Decision {
 		return decideFailover(c, t)
 	}
 	reach := c.Reach(c.PrimaryAddr)
-	return model.Decision{Wait: reach == topology.Down || reach == topology.Partial}
+	return model.Decision{IsIdle: true, Wait: reach == topology.Down || reach == topology.Partial}
 }
 
 // decideFailover decides about an automatic failover.

@@ -11,8 +11,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// CheckOverrides adds the overridden rules of a decision to its intent. It refuses the request if the person
-// who has confirmed it has not seen one of them.
+// CheckOverrides adds the overridden rules of a decision to its intent. It refuses the request if
+// the person who has confirmed it has not seen one of them.
 func CheckOverrides(c *assess.Cluster, d model.Decision) model.Decision {
 	if d.Intent == nil || c.Request == nil {
 		return d

@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// Trigger is a failure of the primary for which Remora starts a failover by itself. The status shows
-// it as a finding with the same code and message.
+// Trigger is a failure of the primary for which Remora starts a failover by itself. The status
+// shows it as a finding with the same code and message.
 type Trigger struct {
 	// Code is that of orchestrator's analysis, where it has one.
 	Code model.Code

@@ -106,8 +106,8 @@ func (h *Runner) runAll(ctx context.Context, c *assess.Cluster, p policy.HookPoi
 	return true
 }
 
-// recoveryOfIntermediate describes for hooks that the replicas of a dead intermediate primary get the
-// source `to`.
+// recoveryOfIntermediate describes for hooks that the replicas of a dead intermediate primary get
+// the source `to`.
 func recoveryOfIntermediate(c *assess.Cluster, findings []model.Finding, dead, to topology.Addr) model.Recovery {
 	x, ok := xslices.Find(findings, func(x model.Finding) bool {
 		return x.Server == dead && x.Problem() == "DeadIntermediateMaster"

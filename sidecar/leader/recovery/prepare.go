@@ -11,10 +11,10 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
-	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/failover/routing"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
@@ -93,7 +93,7 @@ func (p *Preparer) Prepare(ctx context.Context, r *model.Request) bool {
 	if cl.Intent != nil || FindRecovery(cl, r.ID) != nil {
 		return false
 	}
-	if d := explain.Examine(assess.Of(&c)).Decision; d.Intent == nil || d.Preparation != nil {
+	if d := decision.Decide(assess.Of(&c)); d.Intent == nil || d.Preparation != nil {
 		return false
 	}
 	p.PrepareProxies(ctx)
@@ -200,7 +200,7 @@ func (p *Preparer) awaitUnreported(ctx context.Context, step model.Step) model.S
 func (p *Preparer) AwaitReady(ctx context.Context, r *model.Request) model.Input {
 	for began := time.Now(); ; async.Sleep(ctx, BehindPoll) {
 		c := p.Refresher.InputOf(r)
-		refusals := explain.Examine(assess.Of(&c)).Decision.Refusals
+		refusals := decision.Decide(assess.Of(&c)).Refusals
 		lasting := func(f model.Refusal) bool {
 			return f.Rule != model.RuleProxies && (f.Rule != model.RuleLag || !mayCatchUp(&c, f.Subject))
 		}
