@@ -154,7 +154,8 @@ func logInInnoDB(e *Evidence, s ServerEvidence, report reporter) {
 }
 
 func discardingRelayLog(e *Evidence, s ServerEvidence, report reporter) {
-	if name, value := either(s, "relay_log_recovery"); e.promisesNoLoss() && !s.Traits.DropsRelayLog && !condition.IsOff(value) {
+	name, value := either(s, "relay_log_recovery")
+	if e.promisesNoLoss() && !s.Traits.DropsRelayLog && !condition.IsOff(value) {
 		report(name, "relay_log_recovery is ON, so a restart discards transactions that this replica has acknowledged "+
 			"but not applied")
 	}

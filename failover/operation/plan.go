@@ -316,7 +316,7 @@ func switchoverRequest(op *model.Operation) *model.Request {
 func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := decision.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
+	d := decision.Decide(c.With(func(x *model.Input) { x.Request = r }))
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]
