@@ -330,7 +330,11 @@ func (x *conditionLab) awaitRisk(code string) (risk model.Risk) {
 	x.t.Helper()
 	eventually(x.t, x.ctx, "the risk "+code, func() (ok bool, text string) {
 		c, _ := state(x.ctx, x.f)
-		risk, ok = xslices.Find(c.Readiness.Risks, func(r model.Risk) bool { return r.Condition == code && !r.IsAccepted })
+		risk, ok = xslices.Find(c.Readiness.Risks, func(r model.Risk) bool {
+			// A doubt counts only on the future primary, whose comparison can end after that of another replica.
+			counts := code != condition.Doubted || r.Server == c.Readiness.Target
+			return r.Condition == code && !r.IsAccepted && counts
+		})
 		if ok && strings.Contains(c.Readiness.Message, "without loss") {
 			x.t.Errorf("in spite of %+v, the failover is %s", risk, c.Readiness.Message)
 		}
