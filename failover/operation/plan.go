@@ -239,7 +239,7 @@ func isDrainOf(op *model.Operation, d *model.Downtime) bool {
 
 func refuseDrained(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	return model.RefuseServer(s.Addr, "downtime", "%s is drained or in downtime", s.Addr).
-		Advising("run `remora server undrain %s %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
+		Advising("run `remora server undrain %s %s`", c.Snapshot.Cluster, s.Addr.ShellWord()).WithCommand()
 }
 
 // refuseDrain returns the reason why clients would get errors, or could not commit, without a
@@ -316,7 +316,7 @@ func switchoverRequest(op *model.Operation) *model.Request {
 func refuseSwitchover(c *assess.Cluster, op *model.Operation) *model.Refusal {
 	r := switchoverRequest(op)
 	r.ID = ""
-	d := decision.Examine(c.With(func(x *model.Input) { x.Request = r })).Decision
+	d := decision.Decide(c.With(func(x *model.Input) { x.Request = r }))
 	switch {
 	case d.Intent == nil && len(d.Refusals) > 0:
 		return &d.Refusals[0]

@@ -7,14 +7,6 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// RecordOf returns the sentence of a refusal for the history.
-func RecordOf(c *assess.Cluster, r model.Refusal) string {
-	if r.Rule == model.RulePaused {
-		return c.Paused.Record(c.Snapshot.Cluster)
-	}
-	return r.Message
-}
-
 // pauseProblems concern clusters in which Remora does nothing on its own.
 var pauseProblems = []Problem{{
 	Code: "Paused", Priority: Advice, Title: "Automatic failover is paused",
@@ -24,6 +16,10 @@ var pauseProblems = []Problem{{
 	},
 }, {
 	Code: "ManageRefused", Priority: broken, Title: "Remora does not manage this cluster yet",
+	Meaning: "The cluster has `mode: manage`, but does not pass the checks of `remora cluster manage`. Remora " +
+		"only observes it, so there is no failover. Remora repeats the checks at least twice a minute.",
+	Remedy: "Correct what the message names. `remora cluster manage CLUSTER --dry-run` lists all reasons. To keep " +
+		"the cluster in observe mode, run `remora cluster release CLUSTER`.",
 	propose: func(c *assess.Cluster, _ hit) []advice.Action { return []advice.Action{readChecks(c)} },
 	match: func(c *assess.Cluster) []hit {
 		why := whyNotManaged(c)
