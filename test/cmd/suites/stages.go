@@ -144,7 +144,7 @@ func repeatableStages(unit []string) []stage {
 		{name: "fleets-mariadb", about: "the other tests of whole fleets", server: "mariadb",
 			packages: fleets, flags: "-parallel 2 -skip " + mainJob},
 		{name: "scenarios", about: "the scenario files of ci.txt", server: "mariadb",
-			command: exploreList + "-jobs 4 test/explore/scenarios/ci.txt"},
+			command: exploreList + "-jobs 3 test/explore/scenarios/ci.txt"},
 		answersStage("answers", "mariadb", "24", "-parallel 3 -skip OnlyRead"),
 		{name: "adapters-mysql", about: "the adapters and the test tools on the newest MySQL", server: "mysql",
 			packages: slices.Concat(adapters, labs), flags: "-p 2 -parallel 4 -skip " + onlyProxy},
