@@ -11,4 +11,5 @@ steps:
   - and freeze db0
   - expect-output recovery list | failover | succeeded
   - and repair servers
-  - expect-replica replicas
+  - expect-replica db0
+  - expect-healthy
