@@ -19,8 +19,8 @@ func TestEachRuleIsExplainedOnce(t *testing.T) {
 }
 
 func TestACommandForAServerNeedsARemedyThatAdvisesIt(t *testing.T) {
-	no := model.RefuseServer("a:1", model.RulePurged, "it needs purged logs").Advising("do not use --clone yet")
-	list := []model.Refusal{*no, *no.Advising("replace all data").WithCommand()}
+	purged := func() *model.Refusal { return model.RefuseServer("a:1", model.RulePurged, "it needs purged logs") }
+	list := []model.Refusal{*purged().Advising("do not use --clone yet"), *purged().Advising("replace all data").WithCommand()}
 	catalogue.CompleteRefusals("main", list)
 	if list[0].Command != "" || list[1].Command != "remora server rejoin main a:1 --clone" {
 		t.Errorf("%#v", list)
