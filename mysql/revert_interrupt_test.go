@@ -1,9 +1,12 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
@@ -31,9 +34,11 @@ type interruptedRevert struct {
 	crashes revertPhase
 	// record stands for the ledger.
 	record model.Record
+	// deaths replaces that order. It has the number of statements that each leader may send.
+	deaths []int
 
 	hasSplitReset bool
-	interruptions int
+	interruptions []revertPhase
 }
 
 type revertPhase int
@@ -59,13 +64,17 @@ func (x *interruptedRevert) phase() revertPhase {
 func (x *interruptedRevert) run() error {
 	phase := beforeCommit
 	for allowed := 0; ; allowed++ {
+		if x.deaths != nil {
+			allowed = x.deaths[min(len(x.interruptions), len(x.deaths)-1)]
+		}
 		isInterrupted, err := x.attempt(allowed)
 		if !isInterrupted {
 			return err
 		}
-		x.interruptions++
 		must(x.t, x.server.SetWritable(testContext(x.t), false)) // a repair does that
-		if now := x.phase(); now != phase {
+		now := x.phase()
+		x.interruptions = append(x.interruptions, now)
+		if now != phase {
 			phase, allowed = now, -1
 		} else if phase == afterProof && allowed == 1 && !x.hasSplitReset {
 			x.splitReset()
@@ -125,26 +134,25 @@ func (x *interruptedRevert) splitReset() {
 	must(x.t, x.server.SetWritable(testContext(x.t), false))
 }
 
-// checkInterrupted reverts generated cases. REMORA_SEED is the first seed, REMORA_N their number.
-func checkInterrupted(t *testing.T, count int, crashes revertPhase) {
+// checkInterrupted reverts generated cases from the seed REMORA_SEED on.
+func checkInterrupted(t *testing.T, count int, plan func(seed uint64) *interruptedRevert) {
 	runParallel(t)
-	if n := os.Getenv("REMORA_N"); n != "" {
-		var err error
-		count, err = strconv.Atoi(n)
-		must(t, err)
-	}
 	s := newCaseServer(t, lab.ForTest(t, lab.Options{}), "old")
 	mayRescue(t, s.Server, true)
 	kind := workload.Server{MariaDB: s.Flavor() == lab.MariaDB, Release: (&dialect.Reading{State: look(t, s.Server)}).Release()}
-	results, interruptions := map[string]int{}, 0
+	results, interruptions := map[string]int{}, map[revertPhase]int{}
 	for seed := suite.Seed(); seed < suite.Seed()+uint64(count); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			x := &interruptedRevert{t: t, server: s.Server, crashes: crashes}
+			x := plan(seed)
+			x.t, x.server = t, s.Server
 			results[x.check(s, workload.Generate(seed, kind))]++
-			interruptions += x.interruptions
+			for _, phase := range x.interruptions {
+				interruptions[phase]++
+			}
 		})
 	}
-	t.Logf("%d cases with %d interruptions: %s", count, interruptions, shares(results))
+	t.Logf("%d cases: %s; interruptions before the commit: %d, before the proof: %d, after it: %d", count, shares(results),
+		interruptions[beforeCommit], interruptions[beforeProof], interruptions[afterProof])
 }
 
 func (x *interruptedRevert) check(s *caseServer, c workload.Case) (result string) {
@@ -178,11 +186,29 @@ func (x *interruptedRevert) check(s *caseServer, c workload.Case) (result string
 	return result
 }
 
-func TestRevertPropertiesWhenTheLeaderDies(t *testing.T) { checkInterrupted(t, 4, never) }
+func TestRevertPropertiesWhenTheLeaderDies(t *testing.T) {
+	checkInterrupted(t, 4, func(uint64) *interruptedRevert { return &interruptedRevert{crashes: never} })
+}
 
 func TestRevertPropertiesWhenTheServerDies(t *testing.T) {
 	suite.Long(t, "it restarts the server about 30 times for each case")
-	checkInterrupted(t, 3, beforeCommit)
+	checkInterrupted(t, 3, func(uint64) *interruptedRevert { return &interruptedRevert{crashes: beforeCommit} })
+}
+
+// The seed chooses two statements after which the leader dies, and in each fourth case the server
+// too. REMORA_N is the number of seeds.
+func TestRevertPropertiesWithRandomDeaths(t *testing.T) {
+	suite.Long(t, "it needs many seeds to reach each statement")
+	count, err := strconv.Atoi(cmp.Or(os.Getenv("REMORA_N"), "100"))
+	must(t, err)
+	checkInterrupted(t, count, func(seed uint64) *interruptedRevert {
+		random := rand.New(rand.NewPCG(seed, 0))
+		x := &interruptedRevert{crashes: never, deaths: []int{random.IntN(17), random.IntN(8), math.MaxInt}}
+		if random.IntN(4) == 0 {
+			x.crashes = beforeCommit
+		}
+		return x
+	})
 }
 
 // A replica starts by itself. Without its GTIDs, it would apply all transactions a second time.
