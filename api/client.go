@@ -25,8 +25,8 @@ const maxReply, maxFile, maxStreamLine = 64 << 20, 257 << 20, 64 << 20
 // open, and show that it still works.
 const KeepAlive = time.Second
 
-// maxSilence ends a stream. Earlier releases send a comment only every 15 s.
-const maxSilence = 45 * time.Second
+// maxSilence ends a stream that has had no event and no comment.
+const maxSilence = 15 * KeepAlive
 
 // Client sends requests to the API of one node.
 type Client struct {

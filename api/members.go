@@ -14,16 +14,7 @@ type Config struct {
 	// Clusters contains the configuration of each cluster by its name.
 	Clusters map[string]policy.Cluster `json:"clusters"`
 	// Defaults are `mode` and `policy` in the file of this node. New clusters inherit them.
-	Defaults *policy.Defaults `json:"defaults,omitempty"`
-}
-
-// Inherited returns the settings of a new cluster. An older sidecar does not send them, and would
-// manage a cluster without checks.
-func (c Config) Inherited() policy.Defaults {
-	if c.Defaults == nil {
-		return policy.Defaults{Mode: policy.Observe, Policy: policy.Default()}
-	}
-	return *c.Defaults
+	Defaults policy.Defaults `json:"defaults,omitzero"`
 }
 
 // ConfigRequest changes the configuration of the clusters.

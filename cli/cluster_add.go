@@ -143,7 +143,7 @@ provided that its hostgroups are empty in all proxies. If another tool manages i
 			}
 			current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
 			_, exists := current.Clusters[args[0]]
-			spec.Mode, spec.Policy = current.Inherited().Mode, current.Inherited().Policy
+			spec.Mode, spec.Policy = current.Defaults.Mode, current.Defaults.Policy
 			switch model, hasModel := current.Clusters[like]; {
 			case err != nil:
 				return err

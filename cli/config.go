@@ -122,7 +122,7 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 		return nil, api.Config{}, err
 	}
 	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
-	return loaded.For(current.Clusters, new(current.Inherited())), current, err
+	return loaded.For(current.Clusters, &current.Defaults), current, err
 }
 
 // modeWarnings names the clusters whose mode differs, because applying a file does not change it.

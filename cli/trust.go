@@ -69,7 +69,7 @@ func (a *app) meetServers(ctx context.Context, f *fleet, r api.CheckRequest, o *
 	reply, err := api.CheckServers.Send(ctx, n.fleet.ask("check the servers"), r)
 	var answer *api.Error
 	if errors.As(err, &answer) && answer.Status == http.StatusNotFound && !hasAnswer {
-		return n, nil // an older leader, or an unknown cluster, which the next request reports
+		return n, nil // an unknown cluster, which the next request reports
 	} else if err != nil {
 		return nil, err
 	}

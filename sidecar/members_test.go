@@ -3,6 +3,8 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +35,49 @@ func TestAnUnknownNodeGetsNoLease(t *testing.T) {
 	}
 	if _, registered := f.raft.State().Nodes["n9"]; registered {
 		t.Error("it was registered")
+	}
+}
+
+// The fleet has format 1, which the older program could read.
+func TestOnlyThePreviousReleaseRunsBesideThisOne(t *testing.T) {
+	for format, isRefused := range map[int]bool{1: true, ledger.Version - 1: false} {
+		f := newFollower()
+		var log strings.Builder
+		f.Greeter.Log = slog.New(slog.NewTextHandler(&log, nil))
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n2", ID: "n2/a",
+			API: "n2:1", Raft: "n2:2", Role: ledger.Joining}}})
+		f.lead()
+		if version := f.raft.State().Version; version != 1 {
+			t.Fatalf("the fleet has format %d", version)
+		}
+		check := func(what string, answer any) {
+			text := fmt.Sprint(answer)
+			if strings.Contains(text, "runs Remora c39fbaf1 or older, which cannot run in one fleet") != isRefused {
+				t.Errorf("format %d, %s: %s", format, what, text)
+			}
+		}
+		for _, name := range []string{"n2", "n2", "n7"} { // a member, twice, and a new node
+			reply, err := f.Greeter.Answer(t.Context(), peer.Hello{Name: name, ID: name + "/a", API: name + ":1",
+				Raft: name + ":2", IsEmpty: name == "n7", Format: format})
+			if err != nil || (reply.Refused != "") != isRefused {
+				t.Errorf("format %d, %s: %q, %v", format, name, reply.Refused, err)
+			}
+			check("the greeting of "+name, reply.Refused)
+		}
+		check("the log", &log)
+		if n := strings.Count(log.String(), "n2 runs Remora"); n > 1 {
+			t.Errorf("the log names n2 %d times", n)
+		}
+		report := peer.Report{Node: "n2", ID: "n2/a", Seq: 1, Started: time.Now(), LedgerVersion: format}
+		reply, err := f.SubmitReport(t.Context(), report)
+		check("the report of a voter", err)
+		secret := strings.Repeat("s", 32)
+		report.Node, report.ID, report.Proxy = peer.AgentName("web", secret), peer.AgentID(secret), true
+		agentReply, err := f.SubmitAgentReport(t.Context(), peer.AgentReport{Position: peer.Position{Secret: secret}, Report: report})
+		check("the report of an agent", err)
+		if (reply.Lease == 0) != isRefused || (agentReply.Lease == 0) != isRefused {
+			t.Errorf("format %d: the leases are %s and %s (%v)", format, reply.Lease, agentReply.Lease, err)
+		}
 	}
 }
 

@@ -136,7 +136,7 @@ func (c *call) addCluster(name string, seed topology.Addr) (*Instance, error) {
 	}
 	added, err := api.SetConfig.Send(c.ctx, c.client, api.ConfigRequest{Version: config.Version, By: by,
 		Clusters: map[string]policy.Cluster{name: {Seeds: []topology.Addr{seed}, Mode: policy.Observe,
-			Policy: config.Inherited().Policy}}})
+			Policy: config.Defaults.Policy}}})
 	if err != nil {
 		return nil, err
 	}

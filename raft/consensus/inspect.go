@@ -24,6 +24,8 @@ type Inspection struct {
 	State *ledger.State
 	// IsInUse is true if the node runs.
 	IsInUse bool
+	// IsFormat1 is true if a leader that supports only format 1 has written the last command.
+	IsFormat1 bool
 }
 
 // Inspect reads the whole directory of a node as [Start] would. It changes nothing, and also works
@@ -44,7 +46,8 @@ func Inspect(dir, name string) (Inspection, error) {
 	if err != nil {
 		return Inspection{}, fmt.Errorf("cannot read the ledger in %s: %w", dir, err)
 	}
-	return Inspection{State: state, IsInUse: stores.isCopy}, nil
+	id, hasCommand := stores.lastCommandID()
+	return Inspection{State: state, IsInUse: stores.isCopy, IsFormat1: hasCommand && !ledger.IsMarked(id)}, nil
 }
 
 // checkFinished returns [ledger.State.CheckFinished] for a directory, before anything is written
@@ -61,7 +64,7 @@ func checkFinished(dir, name string) error {
 		return nil
 	}
 	defer stores.close()
-	if stores.endsWithMarkedCommand() { // a usual restart does not read the log twice
+	if id, _ := stores.lastCommandID(); ledger.IsMarked(id) { // a usual restart does not read the log twice
 		return nil
 	}
 	if state, err := stores.replay(ledger.DecodeCommand); err == nil {
@@ -116,15 +119,15 @@ func (s *readOnlyStores) close() {
 	}
 }
 
-func (s *readOnlyStores) endsWithMarkedCommand() bool {
+func (s *readOnlyStores) lastCommandID() (id string, ok bool) {
 	index, _ := s.Logs.LastIndex()
 	for entry := new(raft.Log); s.Logs.GetLog(index, entry) == nil; index-- {
 		if entry.Type == raft.LogCommand {
 			cmd, _ := ledger.DecodeCommand(entry.Data)
-			return ledger.IsMarked(cmd.ID)
+			return cmd.ID, true
 		}
 	}
-	return false
+	return "", false
 }
 
 // copyTime is how long copyOfLog waits for a moment without a commit.

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -34,20 +33,23 @@ func TestRepeatedCommitsHaveAPause(t *testing.T) {
 	})
 }
 
+// recordingRaft keeps the last command.
+type recordingRaft struct{ last ledger.Command }
+
+func (r *recordingRaft) Apply(_ context.Context, cmd ledger.Command) (ledger.Result, error) {
+	r.last = cmd
+	return ledger.Result{}, nil
+}
+
 func TestAFeatureIsOffUntilTheFleetHasItsFormat(t *testing.T) {
-	const kind = event.Kind("of a later format")
-	all := ledger.Features
-	defer func() { ledger.Features = all }()
-	ledger.Features = []ledger.Feature{{Name: "later", Title: "a later event", Format: 2, Values: []any{kind}}}
-	leader, _ := newCluster(t, 1, nil).start().leader()
-	cmd := ledger.Command{RecordEvents: &ledger.RecordEvents{Events: []event.Event{{Kind: kind}, {Kind: event.NoLeader}}}}
-	for format, want := range map[int]int{1: 1, 2: 2} {
-		before := leader.State().Events.Last
-		if _, err := (Proposer{Raft: leader, Format: func() int { return format }}).Commit(t.Context(), cmd); err != nil {
+	cmd := ledger.Command{Manage: &ledger.Manage{Cluster: "main", KeepsSettings: true}}
+	for format, want := range map[int]bool{1: false, 2: true} {
+		raft := &recordingRaft{}
+		if _, err := (Proposer{Raft: raft, Format: func() int { return format }}).Commit(t.Context(), cmd); err != nil {
 			t.Fatal(err)
 		}
-		if added, _ := leader.State().Events.After(before); len(added) != want {
-			t.Errorf("a fleet with format %d has got %+v", format, added)
+		if got := raft.last.Manage; got.Cluster != "main" || got.KeepsSettings != want {
+			t.Errorf("a fleet with format %d has got %+v", format, got)
 		}
 	}
 }

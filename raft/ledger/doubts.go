@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"slices"
-
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -10,11 +8,6 @@ import (
 
 // FeatureDoubts names the [Feature] that stores doubts.
 const FeatureDoubts = "doubts"
-
-// StoresDoubts reports whether the format of the fleet has [FeatureDoubts].
-func (s *State) StoresDoubts() bool {
-	return !slices.ContainsFunc(Features, func(f Feature) bool { return f.Name == FeatureDoubts && f.Format > s.Version })
-}
 
 // ConfirmData ends the doubts about a server, because an operator has checked its data.
 type ConfirmData struct {

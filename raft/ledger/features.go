@@ -19,8 +19,6 @@ type Feature struct {
 	Title string
 	// Format is the first format that has it.
 	Format int
-	// Values are the constants that it adds to enumerations.
-	Values []any
 	// IsRequested is true if a person asks for it, as with a key of the policy. Such a request is
 	// refused while the feature is off. Otherwise the command is committed without these parts.
 	IsRequested bool
@@ -58,7 +56,7 @@ func (s *State) Has(feature string) bool {
 // read it.
 var ErrOldFormat = errors.New("upgrade all nodes, then run `remora fleet upgrade`")
 
-// Without returns the command without the fields and values of some features, so that a failover
+// Without returns the command without the fields of some features, so that a failover
 // never fails for one of them. The error is an [ErrOldFormat] if a person has asked for such a
 // feature, or if nothing would remain of the command.
 func (c Command) Without(off []Feature) (Command, error) {
@@ -66,83 +64,64 @@ func (c Command) Without(off []Feature) (Command, error) {
 		return c, nil
 	}
 	o := omitter{off: off}
-	kept, isWhole := o.without(reflect.ValueOf(c))
-	c = kept.Interface().(Command)
-	if _, _, err := c.operation(); len(o.used) == 0 || (isWhole && err == nil && !o.isRequested) {
+	c = o.without(reflect.ValueOf(c)).Interface().(Command)
+	if _, _, err := c.operation(); len(o.used) == 0 || (err == nil && !o.isRequested) {
 		return c, nil
 	}
 	return Command{}, fmt.Errorf("%s needs a newer data format than the fleet uses; %w",
 		strings.Join(o.used, " and "), ErrOldFormat)
 }
 
-// omitter removes the parts of features from a value.
+// omitter removes the fields of features from a value.
 type omitter struct {
 	off []Feature
-	// used are the titles of the features whose parts it has found.
+	// used are the titles of the features whose fields it has found.
 	used        []string
 	isRequested bool
 }
 
-// uses reports whether one of the features has a part, and notes that feature.
-func (o *omitter) uses(has func(Feature) bool) bool {
-	f, found := xslices.Find(o.off, has)
+// omits reports whether a field belongs to one of the features, and notes that feature.
+func (o *omitter) omits(field reflect.StructField) bool {
+	f, found := xslices.Find(o.off, func(f Feature) bool { return f.Name == field.Tag.Get("feature") })
 	if found && !slices.Contains(o.used, f.Title) {
 		o.used, o.isRequested = append(o.used, f.Title), o.isRequested || f.IsRequested
 	}
 	return found
 }
 
-// without returns a copy of a value. ok is false if the value cannot exist without a feature. Then
-// the list, the map or the optional field that contains it leaves it out.
-func (o *omitter) without(v reflect.Value) (kept reflect.Value, ok bool) {
+// without returns a copy of a value in which the fields of the features are zero.
+func (o *omitter) without(v reflect.Value) reflect.Value {
 	if v.IsZero() {
-		return v, true
+		return v
 	}
+	kept := v
 	switch v.Kind() {
 	case reflect.Pointer:
-		target, ok := o.without(v.Elem())
 		kept = reflect.New(v.Type().Elem())
-		kept.Elem().Set(target)
-		return kept, ok
+		kept.Elem().Set(o.without(v.Elem()))
 	case reflect.Slice:
 		kept = reflect.MakeSlice(v.Type(), 0, v.Len())
 		for _, element := range v.Seq2() {
-			if element, ok := o.without(element); ok {
-				kept = reflect.Append(kept, element)
-			}
+			kept = reflect.Append(kept, o.without(element))
 		}
-		return kept, true
 	case reflect.Map:
 		kept = reflect.MakeMap(v.Type())
 		for key, element := range v.Seq2() {
-			_, hasKey := o.without(key)
-			if element, ok := o.without(element); ok && hasKey {
-				kept.SetMapIndex(key, element)
+			kept.SetMapIndex(key, o.without(element))
+		}
+	case reflect.Struct:
+		kept = reflect.New(v.Type()).Elem()
+		kept.Set(v)
+		for field, value := range kept.Fields() {
+			if !field.IsExported() || field.Tag.Get("json") == "-" || value.IsZero() {
+				continue
+			}
+			if o.omits(field) {
+				value.SetZero()
+			} else {
+				value.Set(o.without(value))
 			}
 		}
-		return kept, true
-	case reflect.Struct:
-		return o.withoutFields(v)
 	}
-	return v, !o.uses(func(f Feature) bool { return slices.Contains(f.Values, v.Interface()) })
-}
-
-func (o *omitter) withoutFields(v reflect.Value) (kept reflect.Value, isWhole bool) {
-	kept, isWhole = reflect.New(v.Type()).Elem(), true
-	kept.Set(v)
-	for field, value := range kept.Fields() {
-		tag := field.Tag.Get("json")
-		if !field.IsExported() || tag == "-" || value.IsZero() {
-			continue
-		}
-		if o.uses(func(f Feature) bool { return f.Name == field.Tag.Get("feature") }) {
-			value.SetZero()
-		} else if part, ok := o.without(value); ok {
-			value.Set(part)
-		} else {
-			value.SetZero()
-			isWhole = isWhole && strings.Contains(tag, ",omit")
-		}
-	}
-	return kept, isWhole
+	return kept
 }

@@ -18,7 +18,7 @@ type Found struct {
 	Fleet    string                    `json:"fleet"` // a new random ID
 	Nodes    []Node                    `json:"nodes"`
 	Clusters map[string]policy.Cluster `json:"clusters,omitempty"`
-	// Format is the format version with which the fleet starts. It is omitted for format 1.
+	// Format is the format version with which the fleet starts. Zero means format 1.
 	Format int `json:"format,omitzero" since:"2"`
 }
 

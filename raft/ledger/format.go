@@ -13,10 +13,13 @@ import (
 
 // Version is the newest format of commands and snapshots that this package supports.
 //
-// A field or a value that is added after a release belongs to a [Feature] of a higher Version. The
+// A field that is added after a release belongs to a [Feature] of a higher Version. The
 // leader commits nothing of it before an operator has upgraded the fleet. Until then, the previous
 // release can read everything, and [State.Apply] must give the same results as there.
 const Version = 3
+
+// Format1Program names the last release that supports only format 1.
+const Format1Program = "c39fbaf1"
 
 // ErrNewerVersion reports that the data need a newer version of Remora. The files stay unchanged,
 // so that the newer version can still read them.
@@ -25,6 +28,16 @@ var ErrNewerVersion = errors.New("the data was written by a newer version of Rem
 func errNewer(what string, version int) error {
 	return fmt.Errorf("%s has format version %d, but this binary supports versions up to %d; %w", what, version,
 		Version, ErrNewerVersion)
+}
+
+// CheckPeer returns an error for a node that supports only format 1. Its data and its fleet's
+// format stay usable, but its program cannot run beside this one.
+func CheckPeer(node string, format int) error {
+	if format != 1 {
+		return nil
+	}
+	return fmt.Errorf("%.100s runs Remora %s or older, which cannot run in one fleet with this version; "+
+		"upgrade Remora on that node, see CHANGELOG.md", node, Format1Program)
 }
 
 // Upgrade raises the format version of the fleet. Older binaries cannot read the ledger afterwards.

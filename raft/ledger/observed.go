@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
@@ -45,7 +44,7 @@ const keptSettings = "kept_settings"
 // Keeping reports whether Remora may set the kept settings of a cluster, or would after [Manage] if
 // it is observed. awaitsConsent is true if it is managed, and Manage would still allow that.
 func (s *State) Keeping(cluster string) (keeps, awaitsConsent bool) {
-	isOn := !slices.ContainsFunc(FeaturesOff(s.Version), func(f Feature) bool { return f.Name == keptSettings })
+	isOn := s.Has(keptSettings)
 	c, exists := s.Clusters[cluster]
 	keeps = isOn && (c.KeepsSettings || !exists || c.Observed)
 	return keeps, isOn && !keeps

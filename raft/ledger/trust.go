@@ -112,11 +112,6 @@ func (s *State) setTrusted(list policy.TrustedServers, e entry, events ...event.
 	s.note(e, events...)
 }
 
-// StoresTrust reports whether the format of the fleet has trusted servers.
-func (s *State) StoresTrust() bool {
-	return !slices.ContainsFunc(FeaturesOff(s.Version), func(f Feature) bool { return f.Name == FeatureTrust })
-}
-
 // WithoutTrust returns a copy that trusts no server.
 func (s *State) WithoutTrust() *State {
 	next := s.Clone()

@@ -189,8 +189,6 @@ func (s *Checkup) askForSetups(ctx context.Context, known *setups, skips func(no
 				ask = s.Ports.SetupClient(s.Greeter.APIOf(n.Name)).ProxySetup
 			}
 			switch setup, err := ask(ctx, peer.SetupRequest{Key: known.key}); {
-			case errors.Is(err, api.ErrNotFound):
-				known.note(n, nil, "the sidecar has an older version")
 			case err == nil:
 				known.note(n, setup, "")
 			case !errors.Is(ctx.Err(), context.Canceled): // not if a user has interrupted the doctor

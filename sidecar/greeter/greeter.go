@@ -163,6 +163,9 @@ func (g *Greeter) learn(h peer.Hello) {
 	if g.learned == nil || len(g.learned) >= maxLearned {
 		g.learned = map[string]peer.Hello{}
 	}
+	if err := ledger.CheckPeer(h.Name, h.Format); err != nil && g.learned[h.ID].Format != h.Format {
+		g.Log.Error("incompatible sidecar", "error", err)
+	}
 	g.learned[h.ID] = h
 	g.mu.Unlock()
 	g.Raft.Relocate(h.ID, h.Raft)

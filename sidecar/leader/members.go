@@ -96,6 +96,9 @@ func (t *Term) forgetNode(ctx context.Context, name, by string, isWithheld bool)
 
 // Admit lets a node join the fleet, or records the new addresses of a member.
 func (t *Term) Admit(ctx context.Context, h peer.Hello) error {
+	if err := ledger.CheckPeer(h.Name, h.Format); err != nil {
+		return api.Refusef("%s", err)
+	}
 	if !t.admitting.Take(ctx) {
 		return ctx.Err()
 	}

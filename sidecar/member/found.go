@@ -12,10 +12,8 @@ import (
 // FoundFleet commits the first entry of a new fleet. It does nothing in an existing one.
 func (s *Member) FoundFleet(ctx context.Context) {
 	for s.Ports.Consensus.State().Fleet == "" && ctx.Err() == nil {
-		found := &ledger.Found{Fleet: greeter.NewFleetID(), Clusters: s.StoredSpecs().Clusters}
-		if format := s.Greeter.CommonFormat(); format > 1 {
-			found.Format = format
-		}
+		found := &ledger.Found{Fleet: greeter.NewFleetID(), Clusters: s.StoredSpecs().Clusters,
+			Format: s.Greeter.CommonFormat()}
 		for _, p := range s.Ports.Consensus.Peers() {
 			name := consensus.NameOf(p.ID)
 			listed, _ := s.Settings.Member(name)

@@ -22,9 +22,15 @@ type DataCheck struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// stopTogether is the step for legacy data. That release cannot read what this one commits.
-const stopTogether = "the data are those of Remora " + ledger.LegacyProgram + ", which cannot run in one fleet with " +
-	"this version. Stop the sidecars on all nodes before you start this version on any of them; see CHANGELOG.md"
+// stopTogether is the step for the data of a release that cannot run beside this one.
+func stopTogether(release string, isRunning bool) DataCheck {
+	step := "the data are those of Remora " + release + ", which cannot run in one fleet with " +
+		"this version. Stop the sidecars on all nodes before you start this version on any of them; see CHANGELOG.md"
+	if isRunning {
+		return DataCheck{Error: step}
+	}
+	return DataCheck{Warning: step}
+}
 
 // CheckData reads the data_dir of a node as a start would. It changes nothing, and also works while
 // the sidecar runs.
@@ -40,10 +46,10 @@ func CheckData(cfg *config.Config) DataCheck {
 		return DataCheck{Unchecked: err.Error()}
 	case err != nil:
 		return DataCheck{Error: err.Error()}
-	case found.State.IsLegacy && found.IsInUse:
-		return DataCheck{Error: stopTogether}
 	case found.State.IsLegacy:
-		return DataCheck{Warning: stopTogether}
+		return stopTogether(ledger.LegacyProgram, found.IsInUse)
+	case found.IsFormat1:
+		return stopTogether(ledger.Format1Program, found.IsInUse)
 	}
 	return DataCheck{}
 }

@@ -85,6 +85,9 @@ func (r *Receiver) IsClone(name, id, addr string) bool {
 
 // store checks a report and adds it to the evidence.
 func (r *Receiver) store(h *peer.Report, state *ledger.State) error {
+	if err := ledger.CheckPeer(h.Node, h.LedgerVersion); err != nil {
+		return api.Refusef("%s", err)
+	}
 	if err := r.checkReport(h, state); err != nil {
 		return err
 	}

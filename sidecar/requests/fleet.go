@@ -98,7 +98,7 @@ func (s *Handlers) backup(ctx context.Context, _ string, _ any) (any, error) {
 func (s *Handlers) Config() api.Config {
 	specs := s.Specs()
 	c := api.Config{Version: specs.Version, Clusters: map[string]policy.Cluster{},
-		Defaults: new(s.Settings.Current().ClusterFile().Defaults(specs.Clusters))}
+		Defaults: s.Settings.Current().ClusterFile().Defaults(specs.Clusters)}
 	for name, spec := range specs.Clusters {
 		spec.Mode = policy.Manage
 		if s.Observes(name) {

@@ -94,7 +94,7 @@ func (s *Handlers) CheckServers(ctx context.Context, r api.CheckRequest, mayTrus
 		return reply, fmt.Errorf("%w: %.60q is not defined in mysql.accounts", api.ErrBadInput, r.Account)
 	case slices.Contains(r.Servers, ""):
 		return reply, fmt.Errorf("%w: an address is empty", api.ErrBadInput)
-	case !state.StoresTrust():
+	case !state.Has(ledger.FeatureTrust):
 		reply.WhyNoTrust = "trusted servers need a newer data format than the fleet uses; " + ledger.ErrOldFormat.Error()
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTime)

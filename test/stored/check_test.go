@@ -34,7 +34,8 @@ func TestConfigCheckSaysWhetherTheDataOpen(t *testing.T) {
 	}{
 		"previous release":          {sample: "5fe99f0a"},
 		"previous release, running": {sample: "5fe99f0a", isRunning: true},
-		"format 1":                  {sample: "c39fbaf1"},
+		"format 1":                  {sample: "c39fbaf1", warning: "Remora c39fbaf1, which cannot run in one fleet"},
+		"format 1, running":         {sample: "c39fbaf1", isRunning: true, problem: "Stop the sidecars on all nodes"},
 		"oldest release":            {sample: "51d0e16a", warning: "Stop the sidecars on all nodes"},
 		"oldest release, running":   {sample: "51d0e16a", isRunning: true, problem: "Stop the sidecars on all nodes"},
 		"open operation":            {sample: "51d0e16a-open", problem: "remora operation cancel"},

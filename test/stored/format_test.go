@@ -20,17 +20,11 @@ import (
 // feature returns the feature that has added a part.
 func (p part) feature() (ledger.Feature, bool) {
 	for _, f := range slices.Backward(ledger.Features) {
-		isTagged := slices.ContainsFunc(p.tags, func(tag reflect.StructTag) bool { return tag.Get("feature") == f.Name })
-		if isTagged || slices.ContainsFunc(f.Values, p.isValue) {
+		if slices.ContainsFunc(p.tags, func(tag reflect.StructTag) bool { return tag.Get("feature") == f.Name }) {
 			return f, true
 		}
 	}
 	return ledger.Feature{}, false
-}
-
-func (p part) isValue(constant any) bool {
-	v := reflect.ValueOf(constant)
-	return p.enumeration == v.Type().PkgPath()+"."+v.Type().Name() && p.value == v.String()
 }
 
 // format returns the first format that has a part.

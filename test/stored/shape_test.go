@@ -41,8 +41,6 @@ type part struct {
 	line string
 	// tags are those of the field and of the fields around it.
 	tags []reflect.StructTag
-	// enumeration and value are set for a value. enumeration is the name of its Go type.
-	enumeration, value string
 }
 
 // shape collects the parts of stored documents.
@@ -152,8 +150,7 @@ func (s *shape) addFields(path string, t *types.Struct, tags []reflect.StructTag
 func (s *shape) addField(path, kind string, t types.Type, tags []reflect.StructTag) {
 	s.parts = append(s.parts, part{line: path + " " + kind, tags: tags})
 	for _, value := range s.values[t.String()] {
-		s.parts = append(s.parts, part{line: fmt.Sprintf("%s = %s", path, value), tags: tags,
-			enumeration: t.String(), value: value})
+		s.parts = append(s.parts, part{line: fmt.Sprintf("%s = %s", path, value), tags: tags})
 	}
 }
 

@@ -77,7 +77,7 @@ type Values = Record<string, string | undefined>;
 /** A reply that shows what a request would do, and the ID of that plan. */
 export interface Planned<T> {
   reply: T;
-  plan: string; // empty if the leader has an earlier release
+  plan: string; // empty if the route has no plans
 }
 
 const planHeader = 'Remora-Plan';

@@ -349,7 +349,7 @@ func (s *State) MultiSource() bool { return s != nil && len(s.Sources) > 1 }
 func (s *State) IsUnmanaged() bool { return s.MultiSource() || (s != nil && s.Group != "") }
 
 // Writable reports whether the server is not read-only. SuperReadOnly alone does not count:
-// sidecars of the previous release report it while MySQL's SET still waits for commits.
+// MySQL shows super_read_only=ON while SET GLOBAL still waits for commits.
 func (s *State) Writable() bool { return s != nil && !s.ReadOnly }
 
 // Obstacle returns the reason why applications cannot write although the server is not read-only.

@@ -97,9 +97,7 @@ func (e *Executor) perform(ctx context.Context, step model.Step) error {
 	if site := state.Clusters[e.Cluster].Site; site != nil {
 		step.Removed = step.Removed.Union(site.Reverted)
 	}
-	step.MayHaveUsedTLS = slices.ContainsFunc(ledger.FeaturesOff(state.Version), func(f ledger.Feature) bool {
-		return f.Name == ledger.FeatureReplicationTLS
-	})
+	step.MayHaveUsedTLS = !state.Has(ledger.FeatureReplicationTLS)
 	opens := step.Kind == model.Promote || step.Kind == model.SetWritable
 	if opens && record.Undo.Has(model.RelaxedSyncing) {
 		return fmt.Errorf("%s: the syncing of that server has not been restored, so nothing was changed", step)
