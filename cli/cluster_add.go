@@ -141,7 +141,7 @@ provided that its hostgroups are empty in all proxies. If another tool manages i
 				}
 				spec.Seeds = append(spec.Seeds, seed)
 			}
-			current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
+			current, err := f.configWithDefaults(ctx)
 			_, exists := current.Clusters[args[0]]
 			spec.Mode, spec.Policy = current.Defaults.Mode, current.Defaults.Policy
 			switch model, hasModel := current.Clusters[like]; {

@@ -121,8 +121,18 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 	if err != nil {
 		return nil, api.Config{}, err
 	}
-	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
+	current, err := f.configWithDefaults(ctx)
 	return loaded.For(current.Clusters, &current.Defaults), current, err
+}
+
+// configWithDefaults reads the fleet's configuration for a command that may add a cluster. It refuses
+// a sidecar that sends no defaults, because that one would manage the cluster without checks.
+func (f *fleet) configWithDefaults(ctx context.Context) (api.Config, error) {
+	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
+	if err == nil && current.Defaults.Mode == "" {
+		err = errors.New("the sidecar runs Remora c39fbaf1 or older, which this command cannot use; see CHANGELOG.md")
+	}
+	return current, err
 }
 
 // modeWarnings names the clusters whose mode differs, because applying a file does not change it.

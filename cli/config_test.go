@@ -72,12 +72,13 @@ func TestANewClusterCanBeLikeAnother(t *testing.T) {
 	model := policy.Cluster{Account: "dba", Policy: policy.Default()}
 	model.Policy.Durability, model.Hostgroups.RemoveConflicts = policy.SemiSync, true
 	var sent api.ConfigRequest
+	defaults := policy.Defaults{Mode: policy.Observe, Policy: policy.Default()}
 	fleet := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			_ = json.NewDecoder(r.Body).Decode(&sent) // the comparison below fails after an error
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(api.Config{Clusters: map[string]policy.Cluster{"main": model}})
+		_ = json.NewEncoder(w).Encode(api.Config{Clusters: map[string]policy.Cluster{"main": model}, Defaults: defaults})
 	}))
 	defer fleet.Close()
 	add := []string{"cluster", "add", "shop", "--seed", "d:3306", "--like", "main", "--dry-run", "--node", fleet.URL}
@@ -88,5 +89,10 @@ func TestANewClusterCanBeLikeAnother(t *testing.T) {
 			t.Errorf("with %v: %+v", hostgroups, got)
 		}
 		sent = api.ConfigRequest{}
+	}
+	defaults = policy.Defaults{} // a sidecar before the previous release
+	cli{}.run(t, add...).want(t, exitError, "c39fbaf1 or older")
+	if sent.Clusters != nil {
+		t.Errorf("an older sidecar has got %+v", sent)
 	}
 }

@@ -33,7 +33,7 @@ func serveAgent(ctx context.Context, cfg config.Config, ports external.Ports, pa
 			return fmt.Errorf("data_dir: %w", err)
 		}
 	}
-	clients, err := dialVoters(&cfg, func() string { return passwords.current.Load().agentToken }, log)
+	clients, err := DialVoters(&cfg, func() string { return passwords.current.Load().agentToken }, log)
 	if err != nil {
 		return err
 	}
@@ -77,20 +77,8 @@ func serveAgent(ctx context.Context, cfg config.Config, ports external.Ports, pa
 	return err
 }
 
-// DialVoters returns the voters of an agent's fleet.
-func DialVoters(cfg *config.Config, log *slog.Logger) (agent.Voters, error) {
-	token, err := cfg.Agent.Token.Read()
-	if err != nil {
-		return nil, fmt.Errorf("agent.token: %w", err)
-	}
-	clients, err := dialVoters(cfg, func() string { return token }, log)
-	if err != nil {
-		return nil, err
-	}
-	return func(addr string) agent.Voter { return clients(addr) }, nil
-}
-
-func dialVoters(cfg *config.Config, token func() string, log *slog.Logger) (func(addr string) peer.Client, error) {
+// DialVoters returns a function that gives an agent the client of a voter.
+func DialVoters(cfg *config.Config, token func() string, log *slog.Logger) (func(addr string) peer.Client, error) {
 	fleet, err := access.New(access.Settings{Method: access.Method{Files: access.Files{CA: cfg.Agent.CA}}}, log)
 	if err != nil {
 		return nil, fmt.Errorf("agent.ca: %w", err)

@@ -72,7 +72,7 @@ func New(cfg Config) (*Runner, error) {
 	}
 	r.cfg.Destination = dest
 	r.secret.Store(new(string))
-	r.status = Status{Destination: dest, State: Waiting, Message: "Consul has not responded yet", Since: time.Now()}
+	r.status = Status{Destination: dest, State: Waiting, Message: "Consul has not responded yet"}
 	return r, nil
 }
 
@@ -276,7 +276,7 @@ func (r *Runner) set(s Status) {
 	r.reporting.Lock()
 	defer r.reporting.Unlock()
 	r.mu.Lock()
-	s.Destination, s.Since = r.cfg.Destination, time.Now()
+	s.Destination = r.cfg.Destination
 	s.Message, s.Output = phrase.Clip(redact(s.Message, r.token()), sentenceLimit), redact(s.Output, r.token())
 	if s.State != Rendered {
 		s.File = r.status.File

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"time"
 )
 
 // State is the state of a file, or the step that failed.
@@ -36,8 +35,6 @@ type Status struct {
 	Message string
 	// Output is the output of the failed command, in at most 4 KiB.
 	Output string
-	// Since is when the state began.
-	Since time.Time
 	// File contains the assignments of the present file; nil: it has none.
 	File []Assignment
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Decisions use the records as they are after the current readings. The leader commits the
@@ -24,7 +25,7 @@ func (c *Cluster) Record(a topology.Addr) *model.Record {
 func (c *Cluster) updateRecords() {
 	for _, s := range c.Servers {
 		r := s.Record
-		r.Undo = r.Undo.Filter(func(u model.Undo) bool { return !c.isUndone(s, u) })
+		r.Undo = xslices.Filter(r.Undo, func(u model.Undo) bool { return !c.isUndone(s, u) })
 		c.updateEvents(s)
 		updateTLS(s, r)
 		updateStart(s, r)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Doubt is a sign that the tables of a server do not contain all that its GTIDs claim. Unlike a
@@ -58,13 +59,8 @@ func (l Doubts) With(d Doubt) Doubts {
 }
 
 // Without returns a list without the doubts that have ended; nil if none remains.
-func (l Doubts) Without(hasEnded func(Doubt) bool) (kept Doubts) {
-	for _, d := range l {
-		if !hasEnded(d) {
-			kept = append(kept, d)
-		}
-	}
-	return kept
+func (l Doubts) Without(hasEnded func(Doubt) bool) Doubts {
+	return xslices.Filter(l, func(d Doubt) bool { return !hasEnded(d) })
 }
 
 // Has reports whether the list has a doubt of a kind.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Taint records that a server may lack rows of a primary, which its GTIDs do not show. For example,
@@ -51,13 +52,8 @@ func (x *Taint) Affects(list []Taint, a topology.Addr) bool {
 }
 
 // RowsLacking returns the records by which server `a` may lack rows that `b` has.
-func RowsLacking(list []Taint, a, b topology.Addr) (lacking []Taint) {
-	for _, x := range list {
-		if x.Server == a && !x.IsEnded && !x.Affects(list, b) {
-			lacking = append(lacking, x)
-		}
-	}
-	return lacking
+func RowsLacking(list []Taint, a, b topology.Addr) []Taint {
+	return xslices.Filter(list, func(x Taint) bool { return x.Server == a && !x.IsEnded && !x.Affects(list, b) })
 }
 
 // AfterCopy returns a new list in which server `a` has exactly the rows of `source`.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // UndoKind names a change that Remora makes on a server for a while. Package assess decides from
@@ -92,17 +93,7 @@ func (l UndoList) With(changes ...Undo) UndoList {
 
 // Without returns the list without the changes of some kinds.
 func (l UndoList) Without(kinds ...UndoKind) UndoList {
-	return l.Filter(func(u Undo) bool { return !slices.Contains(kinds, u.Kind) })
-}
-
-// Filter returns a new list of the changes for which keep returns true.
-func (l UndoList) Filter(keep func(Undo) bool) (kept UndoList) {
-	for _, u := range l {
-		if keep(u) {
-			kept = append(kept, u)
-		}
-	}
-	return kept
+	return xslices.Filter(l, func(u Undo) bool { return !slices.Contains(kinds, u.Kind) })
 }
 
 // StoppedOn returns the threads of a channel that a step has announced to stop.

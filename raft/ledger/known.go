@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (d *Discover) apply(s *State, e entry) Result {
@@ -64,7 +65,7 @@ func (f *Forget) change(s *State, c *Cluster, e entry) Result {
 	}
 	// The server may return with incomplete data.
 	c.Records = c.Records.With(f.Addr, func(r *model.Record) {
-		relaxed := r.Undo.Filter(func(u model.Undo) bool { return u.Kind == model.RelaxedSyncing })
+		relaxed := xslices.Filter(r.Undo, func(u model.Undo) bool { return u.Kind == model.RelaxedSyncing })
 		*r = model.Record{Addr: r.Addr, Version: r.Version, Cloning: r.Cloning, Taints: r.Taints, Undo: relaxed}
 	})
 	c.Properties = withoutProperties(c.Properties, f.Addr)

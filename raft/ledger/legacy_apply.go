@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Nodes have their snapshots at different indexes. So the replay of legacy entries must give the
@@ -112,7 +113,7 @@ func (i legacyIdentify) change(s *State, c *Cluster, e entry) Result {
 		}
 		c.Records = editRecords(c.Records, func(r *model.Record) {
 			if r.Addr == x.Addr {
-				r.Undo = r.Undo.Filter(func(u model.Undo) bool {
+				r.Undo = xslices.Filter(r.Undo, func(u model.Undo) bool {
 					return base.Undo.Has(u.Kind) || u.Kind == model.StoppedThreads || u.Kind == model.SuspendedSettings ||
 						u.Kind == model.RelaxedSyncing
 				})

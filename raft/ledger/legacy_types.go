@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Each type here embeds a current type. It adds the retired fields, and hides the fields that
@@ -103,11 +104,8 @@ func (l legacyCommand) current() Command {
 }
 
 // currentList translates a list. A nil list stays nil.
-func currentList[Current any, Legacy interface{ current() Current }](list []Legacy) (translated []Current) {
-	for _, x := range list {
-		translated = append(translated, x.current())
-	}
-	return translated
+func currentList[Current any, Legacy interface{ current() Current }](list []Legacy) []Current {
+	return xslices.Map(list, Legacy.current)
 }
 
 type legacyState struct {

@@ -4,6 +4,7 @@ import (
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Pause pauses all automatic actions of a cluster, or of the fleet. It does not pause
@@ -67,13 +68,8 @@ func (r *Resume) apply(s *State, e entry) Result {
 	})
 }
 
-func (s *State) pausedClusters(e entry) (names []string) {
-	for _, name := range s.ClusterNames() {
-		if s.Clusters[name].Paused.Lasts(e.at) {
-			names = append(names, name)
-		}
-	}
-	return names
+func (s *State) pausedClusters(e entry) []string {
+	return xslices.Filter(s.ClusterNames(), func(name string) bool { return s.Clusters[name].Paused.Lasts(e.at) })
 }
 
 // PauseOf returns the pause that applies to a cluster: its own or that of the fleet. If there are

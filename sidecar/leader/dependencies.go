@@ -190,7 +190,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		HoldAgents: t.Receiver.HoldAgents, Background: ctl.background}
 	ctl.discovery = &discovery.Discovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
 		Proposer: t.Proposer, Evidence: t.Evidence, Raft: deps.Ports.Consensus}
-	ctl.heartbeats = heartbeat.New(heartbeat.Dependencies{Cluster: cluster, Config: deps.Config, Log: deps.Log,
+	ctl.heartbeats = heartbeat.New(heartbeat.Dependencies{Cluster: cluster, Log: deps.Log,
 		Survey: t.survey, Wake: ctl.wake,
 		Raft: deps.Ports.Consensus, Servers: ctl.adapters.Heartbeater})
 	ctl.hooks = hookrun.New(hookrun.Dependencies{Cluster: cluster, Config: deps.Config, Log: deps.Log, Count: deps.Counters.HookRan,
@@ -222,6 +222,6 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		handoverReason: t.handoverReason, runner: ctl.runner, beginClone: ctl.operations.beginClone, overrides: overrides{}}
 	ctl.recovery = &recovery.Recovery{Cluster: cluster, Config: deps.Config, Log: deps.Log, Proposer: t.Proposer,
 		Evidence: t.Evidence, Background: ctl.background, Memory: ctl.memory,
-		Runner: ctl.runner, Preparer: ctl.preparer, Raft: deps.Ports.Consensus}
+		Runner: ctl.runner, Preparer: ctl.preparer}
 	return ctl
 }

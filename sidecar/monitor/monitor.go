@@ -124,7 +124,7 @@ func (o *Monitor) useSaved(saved map[topology.Addr]savedReading) {
 
 // startWatcher adds a watcher and starts it. The caller holds o.Mu.
 func (o *Monitor) startWatcher(addr topology.Addr, t Target) *watchedServer {
-	w := newWatcher(addr, t.Interval.D(), t.Timeout.D(), func(before, after topology.View) {
+	w := newWatcher(t.Interval.D(), t.Timeout.D(), func(before, after topology.View) {
 		o.viewChanged(t.Cluster, before, after)
 	})
 	if t.isSpread {

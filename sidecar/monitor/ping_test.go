@@ -16,7 +16,7 @@ import (
 func startWatcher(t *testing.T, maxAge time.Duration) (context.Context, *watcher, *fake.CountingProber) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	w, p := newWatcher(fake.A, time.Second, 500*time.Millisecond, func(_, _ topology.View) {}), &fake.CountingProber{}
+	w, p := newWatcher(time.Second, 500*time.Millisecond, func(_, _ topology.View) {}), &fake.CountingProber{}
 	w.prober = p
 	w.maxReadingAge.Store(int64(maxAge))
 	var running sync.WaitGroup

@@ -13,7 +13,7 @@ import (
 
 // scheduledWatcher returns a watcher that a schedule starts, and that only needs to send pings.
 func scheduledWatcher(b *probeSchedule, interval time.Duration) (*watcher, *fake.CountingProber) {
-	w, p := newWatcher(fake.A, interval, 500*time.Millisecond, func(_, _ topology.View) {}), &fake.CountingProber{}
+	w, p := newWatcher(interval, 500*time.Millisecond, func(_, _ topology.View) {}), &fake.CountingProber{}
 	w.prober, w.schedule = p, b
 	w.maxReadingAge.Store(int64(forever))
 	return w, p

@@ -13,7 +13,6 @@ import (
 // watcher probes one server at each interval. It also probes immediately when the connection
 // breaks, when somebody requests it, and after a first timeout, to confirm it soon.
 type watcher struct {
-	addr       topology.Addr
 	prober     Prober
 	interval   time.Duration
 	timeout    time.Duration
@@ -38,9 +37,8 @@ type watcher struct {
 	done    chan struct{} // closed when the next reading ends; nil if nobody waits
 }
 
-func newWatcher(addr topology.Addr, interval, timeout time.Duration,
-	changed func(before, after topology.View)) *watcher {
-	w := &watcher{addr: addr, interval: interval, timeout: timeout, changed: changed}
+func newWatcher(interval, timeout time.Duration, changed func(before, after topology.View)) *watcher {
+	w := &watcher{interval: interval, timeout: timeout, changed: changed}
 	w.job.Do = w.work
 	return w
 }

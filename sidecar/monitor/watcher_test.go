@@ -15,7 +15,7 @@ import (
 // watch runs a watcher in virtual time. The function `probe` is its prober.
 func watch(t *testing.T, probe fake.ProbeFunc, test func(w *watcher)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWatcher(fake.A, 250*time.Millisecond, 500*time.Millisecond, func(_, _ topology.View) {})
+		w := newWatcher(250*time.Millisecond, 500*time.Millisecond, func(_, _ topology.View) {})
 		w.prober = probe
 		var running sync.WaitGroup
 		w.start(context.Background(), &running)
@@ -124,7 +124,7 @@ func TestConcurrentLoginsAreLimited(t *testing.T) {
 			})
 			const n = 20
 			for range n {
-				w := newWatcher(fake.A, 10*time.Second, 500*time.Millisecond, func(_, _ topology.View) {})
+				w := newWatcher(10*time.Second, 500*time.Millisecond, func(_, _ topology.View) {})
 				w.prober, w.loginLimit, w.schedule = fake.ProbeFunc(silent), loginLimit, schedule
 				w.start(ctx, &watchers)
 				defer w.stop()

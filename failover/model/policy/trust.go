@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // TrustedServer is a server that may receive passwords, because a person with the fleet's secret
@@ -72,11 +73,6 @@ func (l TrustedServers) With(s TrustedServer) TrustedServers {
 }
 
 // Without returns the list without some addresses; nil if none remains.
-func (l TrustedServers) Without(addrs ...topology.Addr) (next TrustedServers) {
-	for _, s := range l {
-		if !slices.Contains(addrs, s.Server) {
-			next = append(next, s)
-		}
-	}
-	return next
+func (l TrustedServers) Without(addrs ...topology.Addr) TrustedServers {
+	return xslices.Filter(l, func(s TrustedServer) bool { return !slices.Contains(addrs, s.Server) })
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ListedServer is the place of one server in the replication topology of a route.
@@ -20,11 +21,7 @@ type ListedServer struct {
 
 // Listed returns the addresses in r.Replication, sorted.
 func (r Route) Listed() []Addr {
-	var list []Addr
-	for _, l := range r.Replication {
-		list = append(list, l.Addr)
-	}
-	return SortAddrs(list)
+	return SortAddrs(xslices.Map(r.Replication, func(l ListedServer) Addr { return l.Addr }))
 }
 
 // IsConfirmable reports whether the servers can confirm the route: it is open, and lists its

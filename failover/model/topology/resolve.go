@@ -131,16 +131,3 @@ func (s *Snapshot) RootOf(a Addr) Addr {
 	}
 	return a
 }
-
-// ReplicatesFrom reports whether a server replicates from `root`, directly or through other
-// servers.
-func (s *Snapshot) ReplicatesFrom(a, root Addr) bool {
-	seen := map[Addr]bool{}
-	for next := s.SourceOf(a); next != "" && !seen[next]; next = s.SourceOf(next) {
-		if next == root {
-			return true
-		}
-		seen[next] = true
-	}
-	return false
-}

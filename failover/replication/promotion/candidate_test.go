@@ -21,10 +21,15 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
+func allCandidates(c *assess.Cluster) []model.Candidate {
+	choice := promotion.Choose(c, promotion.CurrentRequest(c))
+	return choice.List()
+}
+
 // order lists the candidates, the best first: "b", or "-b log_bin" for a refused one.
 func order(b *scene.Builder) []string {
 	var list []string
-	for _, c := range promotion.Candidates(b.Assessed()) {
+	for _, c := range allCandidates(b.Assessed()) {
 		word := c.Addr.Host()
 		if !c.Eligible {
 			word = "-" + word
@@ -174,7 +179,7 @@ func TestCandidates(t *testing.T) {
 }
 
 func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
-	c := promotion.Candidates(assess.Of(&scene.Primary("a").Replica("b", scene.Delay(time.Hour)).Kill("a").Case))[0]
+	c := allCandidates(assess.Of(&scene.Primary("a").Replica("b", scene.Delay(time.Hour)).Kill("a").Case))[0]
 	if got := c.Refusals[0].String(); !strings.Contains(got,
 		"b:3306 is configured with a replication delay of 1h0m0s; remove the replication delay") {
 		t.Error(got)
@@ -185,7 +190,7 @@ func TestARefusalIsASentenceAndSaysWhatWouldChangeIt(t *testing.T) {
 // stops there later. So Remora must not advise it.
 func TestTheAdviceForErrantTransactionsIsDiscardOrClone(t *testing.T) {
 	b := scene.Primary("a").Replica("b", scene.Has("0-1-100", "0-1-100,0-2-101"))
-	c := promotion.Candidates(b.Assessed())[0]
+	c := allCandidates(b.Assessed())[0]
 	advice := c.Refusals[0].Remedy
 	if !strings.Contains(advice, "remora server rejoin main b:3306 --discard --dry-run") || !strings.Contains(advice, "--clone") {
 		t.Errorf("the advice is %q", advice)

@@ -192,13 +192,6 @@ func (ch *Choice) refuseNoCandidate() {
 	}
 }
 
-// Candidates lists all servers but the primary, the best first. Each has the reasons for or
-// against its promotion.
-func Candidates(c *assess.Cluster) []model.Candidate {
-	ch := Choose(c, CurrentRequest(c))
-	return ch.List()
-}
-
 // Eligible reports whether a candidate can be chosen.
 func (s *selection) Eligible(x *Candidate) bool {
 	return s.Fits(x) && (s.Request.Target == "" || s.Request.Target == x.Addr)

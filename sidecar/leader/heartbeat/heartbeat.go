@@ -22,7 +22,6 @@ import (
 	"github.com/remora-ha/remora/internal/sample"
 	"github.com/remora-ha/remora/mysql"
 	"github.com/remora-ha/remora/raft/ledger"
-	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
 )
 
@@ -46,7 +45,6 @@ const (
 // Dependencies are what [Heartbeats] need.
 type Dependencies struct {
 	Cluster string
-	Config  *config.Config
 	Log     *slog.Logger
 	Survey  *survey.Survey
 	Wake    func()

@@ -43,7 +43,6 @@ const (
 
 // Recovery executes the plan of the open recovery.
 type Recovery struct {
-	Raft       Consensus
 	Cluster    string
 	Config     *config.Config
 	Log        *slog.Logger

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/sidecar"
+	"github.com/remora-ha/remora/sidecar/agent"
 	"github.com/remora-ha/remora/sidecar/config"
 	"github.com/remora-ha/remora/sidecar/external"
 	"github.com/remora-ha/remora/sidecar/monitor"
@@ -48,14 +49,18 @@ func (m *agents) execute(text string) error {
 		return err
 	}
 	log := slog.New(slog.DiscardHandler)
-	voters, err := sidecar.DialVoters(&cfg, log)
+	token, err := cfg.Agent.Token.Read()
+	if err != nil {
+		return err
+	}
+	clients, err := sidecar.DialVoters(&cfg, func() string { return token }, log)
 	if err != nil {
 		return err
 	}
 	a, err := sidecar.NewAgent(cfg, external.Ports{Proxy: &fake.Proxy{},
 		Prober: func(string, topology.Addr, func()) monitor.Prober {
 			return fake.ProbeFunc(func(context.Context) topology.View { return topology.View{} })
-		}}, voters, log, "devel")
+		}}, func(addr string) agent.Voter { return clients(addr) }, log, "devel")
 	if err != nil {
 		return err
 	}
