@@ -18,7 +18,7 @@ var rules = []rule{
 	{pkg: "internal/xslices", pure: true},
 	{pkg: "failover/model/topology", pure: true, imports: "failover/model/gtid failover/model/phrase failover/model/reason"},
 	{pkg: "failover/model/policy", pure: true, imports: "failover/model/topology",
-		tests: "failover/explain/diagnosis test/scene"},
+		tests: "failover/hookenv test/scene"},
 	{pkg: "failover/model/reason", pure: true},
 	{pkg: "failover/model/condition", pure: true},
 	{pkg: "failover/model/advice", pure: true, imports: "failover/model/phrase failover/model/topology"},
@@ -29,10 +29,10 @@ var rules = []rule{
 	{pkg: "failover/explain/catalogue", pure: true,
 		imports: "failover/model failover/model/phrase failover/model/topology failover/replication/promotion"},
 	{pkg: "failover/assess", pure: true, imports: model,
-		tests: "failover/replication/decision test/scene"},
+		tests: "failover/replication/decision test/scene failover/explain/catalogue"},
 	{pkg: "failover/replication/promotion", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/plan failover/replication/repair " +
-			"failover/routing test/scene"},
+			"failover/routing test/scene failover/explain/catalogue"},
 	{pkg: "failover/routing", pure: true, imports: model + "failover/assess",
 		tests: "failover/replication/decision test/scene"},
 	{pkg: "failover/guard", pure: true, imports: model + "failover/assess",
@@ -43,7 +43,7 @@ var rules = []rule{
 	{pkg: "failover/replication/moves", pure: true, imports: model + "failover/assess failover/guard failover/replication/repair",
 		tests: "test/scene"},
 	{pkg: "failover/standby", pure: true, imports: model +
-		"failover/assess failover/replication/decision failover/explain/diagnosis " +
+		"failover/assess failover/replication/decision " +
 		"failover/guard", tests: "failover/kind failover/operation failover/routing raft/ledger"},
 	{pkg: "failover/replication/plan", pure: true, imports: model + "failover/assess failover/guard failover/replication/promotion",
 		tests: "failover/replication/decision failover/explain/diagnosis failover/replication/repair test/scene"},
@@ -51,18 +51,23 @@ var rules = []rule{
 		pkg:  "failover/explain/diagnosis",
 		pure: true,
 		imports: model + "failover/assess failover/guard failover/replication/plan failover/replication/promotion " +
-			"failover/replication/repair failover/routing",
-		tests: "failover/replication/decision test/scene",
+			"failover/replication/repair failover/routing failover/explain/catalogue failover/replication/decision",
+		tests: "test/scene",
 	},
 	{
 		pkg:  "failover/replication/decision",
 		pure: true,
-		imports: model + "failover/explain/diagnosis failover/assess failover/replication/plan " +
+		imports: model + "failover/guard failover/routing failover/assess failover/replication/plan " +
 			"failover/replication/promotion failover/replication/repair failover/replication/moves",
-		tests: "failover/routing test/scene",
+		tests: "failover/explain/diagnosis test/scene",
 	},
+	{pkg: "failover/hookenv", pure: true,
+		imports: model + "failover/assess failover/replication/decision failover/replication/promotion", tests: "test/scene " +
+			"failover/explain/diagnosis"},
+	{pkg: "failover/explain", pure: true, imports: model + "failover/assess failover/explain/catalogue " +
+		"failover/explain/diagnosis failover/replication/decision failover/replication/plan failover/replication/repair"},
 	{pkg: "failover/kind", pure: true,
-		imports: model + "failover/assess failover/replication/decision failover/explain/diagnosis failover/standby"},
+		imports: model + "failover/assess failover/replication/decision failover/standby"},
 	{pkg: "failover/operation", pure: true,
 		imports: model + "failover/assess failover/replication/decision failover/replication/moves " +
 			"failover/replication/repair failover/routing failover/guard failover/standby",
@@ -74,7 +79,8 @@ var rules = []rule{
 		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
+		"failover/explain/catalogue"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -103,7 +109,7 @@ var rules = []rule{
 	{pkg: "internal/dial"},
 	{pkg: "internal/hooks", imports: "internal/host"},
 	{pkg: "internal/host", imports: "golang.org/x/sys"},
-	{pkg: "cli/importer", imports: model + "internal/textfile failover/explain/diagnosis cli/setup sidecar/config",
+	{pkg: "cli/importer", imports: model + "internal/textfile failover/hookenv cli/setup sidecar/config",
 		tests: "test/fakeserver gopkg.in/yaml.v3"},
 	{pkg: "kv", imports: "failover/model/topology internal/dial"},
 	{pkg: "kv/zookeeper", imports: "failover/model/topology internal/async internal/dial doctor kv " +
@@ -153,7 +159,7 @@ var rules = []rule{
 	{
 		pkg: "httpapi/server",
 		imports: model + "api api/diagnostics api/event failover/replication/promotion httpapi/access internal/async " +
-			"doctor raft/ledger httpapi/orchestrator httpapi/peer httpapi/report",
+			"doctor raft/ledger httpapi/orchestrator httpapi/peer httpapi/report failover/explain/catalogue",
 	},
 	{
 		pkg: "proxysql",
@@ -220,11 +226,12 @@ var rules = []rule{
 	{pkg: "sidecar/offline",
 		imports: model + "api api/diagnostics doctor failover/assess failover/explain/diagnosis failover/kind internal/async " +
 			"internal/host mysql mysql/probe mysql/session proxysql raft/consensus raft/ledger sidecar/checkup " +
-			"sidecar/config sidecar/greeter sidecar/leader sidecar/lease sidecar/member sidecar/proxy sidecar/status"},
+			"sidecar/config sidecar/greeter sidecar/leader sidecar/lease sidecar/member sidecar/proxy sidecar/status " +
+			"failover/explain failover/replication/decision"},
 	{
 		pkg: "sidecar/config",
 		imports: "internal/pemfile internal/textfile " +
-			"api/event failover/explain/diagnosis failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
+			"api/event failover/hookenv failover/model/policy failover/model/topology httpapi/access internal/atomicfile " +
 			"internal/consulhttp internal/host internal/process kv/consul kv/zookeeper mysql/session proxysql sidecar/events templates " +
 			"mysql/login gopkg.in/yaml.v3",
 		tests: "test/fakeserver",
@@ -252,20 +259,22 @@ var rules = []rule{
 	},
 	{pkg: "sidecar/leader/cloning", imports: model + "failover/routing internal/async internal/hooks raft/consensus " +
 		"raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner sidecar/leader/survey"},
-	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess failover/explain/diagnosis internal/sample " +
+	{pkg: "sidecar/leader/discovery", imports: model + "failover/assess internal/sample " +
 		"raft/consensus raft/ledger sidecar/config sidecar/monitor sidecar/reporting"},
-	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess failover/explain/diagnosis internal/async " +
-		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey"},
+	{pkg: "sidecar/leader/heartbeat", imports: model + "api failover/assess internal/async " +
+		"internal/sample mysql raft/ledger sidecar/config sidecar/leader/survey",
+		tests: "test/scene"},
 	{pkg: "sidecar/leader/history", imports: model + "github.com/prometheus/client_golang failover/assess " +
 		"failover/explain/diagnosis failover/replication/decision raft/consensus raft/ledger " +
 		"sidecar/leader/hookrun"},
 	{pkg: "sidecar/leader/hookrun", imports: model + "api/event failover/assess failover/explain/diagnosis " +
 		"failover/replication/repair internal/async internal/hooks raft/consensus raft/ledger sidecar/config " +
-		"sidecar/events sidecar/reporting", tests: "test/fake"},
+		"sidecar/events sidecar/reporting failover/hookenv failover/replication/decision", tests: "test/fake"},
 	{pkg: "sidecar/leader/recovery", imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
 		"failover/replication/decision failover/replication/plan failover/routing httpapi/peer internal/async" +
 		" raft/consensus raft/ledger sidecar/config sidecar/leader/hookrun sidecar/leader/runner " +
-		"sidecar/leader/survey sidecar/reporting"},
+		"sidecar/leader/survey sidecar/reporting sidecar/leader/heartbeat",
+		tests: "test/scene"},
 	{pkg: "sidecar/leader/runner", imports: model + "failover/standby internal/async raft/consensus raft/ledger " +
 		"sidecar/config sidecar/monitor", tests: "test/fake"},
 	{pkg: "sidecar/leader/survey", imports: model + "httpapi/peer internal/async raft/ledger sidecar/config sidecar/lease " +
@@ -282,7 +291,7 @@ var rules = []rule{
 			"sidecar/leader/heartbeat sidecar/leader/history sidecar/leader/hookrun sidecar/leader/recovery " +
 			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
-			"github.com/prometheus/client_golang",
+			"github.com/prometheus/client_golang failover/explain failover/hookenv failover/explain/catalogue",
 		tests: "proxysql test/fake test/scene github.com/prometheus/common",
 	},
 	{
@@ -321,7 +330,8 @@ var rules = []rule{
 			"api api/diagnostics api/event failover/replication/decision failover/explain/diagnosis failover/assess " +
 			"failover/kind failover/replication/promotion internal/atomicfile cli/importer raft/ledger cli/setup cli/tables " +
 			"httpapi/access internal/async doctor internal/hooks internal/host sidecar sidecar/config sidecar/offline " +
-			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3",
+			"sidecar/proxy templates github.com/spf13/cobra github.com/spf13/pflag golang.org/x/term gopkg.in/yaml.v3 " +
+			"failover/explain failover/hookenv failover/explain/catalogue",
 		tests: "httpapi/peer httpapi/server sidecar/status",
 	},
 	{pkg: "cmd/remora", imports: "cli"},
@@ -337,7 +347,8 @@ var rules = []rule{
 	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/answers", imports: "test/lab github.com/go-sql-driver/mysql", tests: "api failover/model test/fleet"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
-	{pkg: "test/archtest", tests: model},
+	{pkg: "test/archtest", tests: model,
+		tests: "failover/explain/catalogue"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"test/websites sidecar/config"},
 	{pkg: "test/websites", imports: "test/lab"},
@@ -370,15 +381,16 @@ var rules = []rule{
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},
 	{pkg: "test/lab", imports: "github.com/go-sql-driver/mysql golang.org/x/sync golang.org/x/sys"},
 	{pkg: "test/scale", imports: model + "api failover/assess failover/replication/decision httpapi/access test/endpoints " +
-		"test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp golang.org/x/sync"},
+		"test/lab github.com/chromedp/cdproto github.com/chromedp/chromedp golang.org/x/sync failover/explain"},
 	{pkg: "test/scene", imports: model +
 		"failover/assess failover/replication/decision failover/explain/diagnosis failover/replication/plan " +
-		"failover/routing pgregory.net/rapid"},
+		"failover/routing pgregory.net/rapid failover/explain"},
 	{
 		pkg: "tools/generate",
 		imports: model + "api api/diagnostics failover/explain/diagnosis failover/kind failover/replication/promotion cli " +
 			"doctor " +
-			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag",
+			"sidecar/config github.com/invopop/jsonschema github.com/spf13/cobra github.com/spf13/pflag " +
+			"failover/explain/catalogue",
 		tests: "github.com/santhosh-tekuri/jsonschema gopkg.in/yaml.v3",
 	},
 	{pkg: "tools/generate/cmd/manuals", imports: "cli github.com/spf13/cobra"},
@@ -407,14 +419,21 @@ var rules = []rule{
 }
 
 // model is the packages that define the data of a cluster.
-const model = "failover/model/advice failover/explain/catalogue failover/model/gtid failover/model/phrase " +
+const model = "failover/model/advice failover/model/gtid failover/model/phrase " +
 	"failover/model/reason failover/model/topology failover/model/policy failover/model failover/model/condition "
+
+// No folder that decides imports the one that explains, whatever its row says.
+const (
+	decides = "failover raft sidecar/leader/discovery sidecar/leader/heartbeat sidecar/leader/hookrun " +
+		"sidecar/leader/recovery sidecar/leader/runner sidecar/lease sidecar/proxy"
+	explains = "failover/explain"
+)
 
 // everywhere is what all packages may import besides.
 const everywhere = "internal/xslices"
 
 // everyTest is what all test files may import besides.
-const everyTest = "github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"
+const everyTest = "failover/explain github.com/google/go-cmp pgregory.net/rapid go.uber.org/goleak"
 
 // pureImports is all that a pure package may import of the standard library.
 const pureImports = "bytes cmp encoding encoding/json errors fmt hash/fnv io iter maps math math/bits path " +
