@@ -92,7 +92,7 @@ func (f *planFacts) addSteps(steps []model.Step) {
 		switch s.Kind {
 		case model.Promote, model.Repoint, model.Detach, model.Clone:
 			f.add(s.Kind, s.Target, s.Source)
-		case model.Discard, model.Inject:
+		case model.Revert, model.Inject:
 			f.add(s.Kind, s.Target, s.Until)
 		default:
 		}

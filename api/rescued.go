@@ -12,7 +12,7 @@ type RescuedFile struct {
 	// ID is the name of the file, without its directory.
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	model.Rescued
+	model.SavedFile
 }
 
 // Rescued returns the SQL in a file of saved transactions.

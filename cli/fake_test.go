@@ -187,7 +187,7 @@ func (n *fakeNode) BeginOperation(_ context.Context, cluster string, r api.Opera
 	case !r.DryRun:
 		op.ID = cluster + "-op1"
 	case r.Kind == model.RejoinServer:
-		op.Plan, op.RowsToRevert = []model.Step{{Kind: model.Discard, Target: r.Server, Reason: "it holds 5 transactions"}}, 7
+		op.Plan, op.RowsToRevert = []model.Step{{Kind: model.Revert, Target: r.Server, Reason: "it holds 5 transactions"}}, 7
 	}
 	return op, n.refused
 }
@@ -257,8 +257,8 @@ func (n *fakeNode) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions
 }
 func (n *fakeNode) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
-func (*fakeNode) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
-	return peer.DrainReply{}, nil
+func (*fakeNode) AttemptPause(context.Context, peer.AttemptRequest) (peer.AttemptReply, error) {
+	return peer.AttemptReply{}, nil
 }
 func (n *fakeNode) FixProxy(context.Context, diagnostics.Fix) error { return nil }
 

@@ -53,7 +53,7 @@ func viewRejoin(p *page, op *model.Operation) {
 	p.row(0, cell{op.Cluster + ":", bold}, fmt.Sprintf("steps to make %s a replica", op.Server))
 	for _, step := range op.Plan {
 		switch step.Kind {
-		case model.Discard:
+		case model.Revert:
 			p.say(2, warn, "Remora will revert %s and delete the server's binary logs.",
 				phrase.Count(op.RowsToRevert, "row change"))
 		case model.Clone:

@@ -162,7 +162,7 @@ var sicknesses = []sick{
 		shop(1, func(s *Server) { delete(s.Variables, "rpl_semi_sync_source_enabled") }))},
 
 	{"privileges", diagnostics.Error, "a:3306", "is missing PROCESS", "", main(0, missing(UseAlways, "PROCESS"))},
-	{"privileges", diagnostics.Warning, "a:3306", "is missing SELECT", "", main(0, missing(UseRescue, "SELECT"))},
+	{"privileges", diagnostics.Warning, "a:3306", "is missing SELECT", "", main(0, missing(UseSave, "SELECT"))},
 	{"privileges", diagnostics.Warning, "y:3306", "is missing CLONE_ADMIN", "", all(func(f *Facts) { f.Clusters[1].Policy.Rejoin = policy.RejoinClone },
 		shop(0, func(s *Server) { s.Plugins["clone"] = true }), shop(1, func(s *Server) {
 			missing(UseClone, "CLONE_ADMIN")(s)

@@ -167,8 +167,8 @@ type Use string
 // The uses.
 const (
 	UseAlways    Use = "always"    // everything else
-	UseRescue    Use = "rescue"    // saving transactions
-	UseDiscard   Use = "discard"   // reverting transactions that exist on one server only
+	UseSave      Use = "rescue"    // saving transactions
+	UseRevert    Use = "discard"   // reverting transactions that exist on one server only
 	UseHeartbeat Use = "heartbeat" // the heartbeat table
 	UseClone     Use = "clone"     // MySQL's CLONE
 	UseEvents    Use = "events"    // enabling events on promotion

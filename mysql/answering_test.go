@@ -37,7 +37,7 @@ func TestKeptSessionsFollowAnAddressToAnotherServer(t *testing.T) {
 	defer p.Close()
 	defer servers.Close()
 	before := p.Probe(ctx).State.ID()
-	if err := servers.Hold(ctx, addr, time.Time{}); err != nil {
+	if err := servers.Lock(ctx, addr, time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -27,13 +27,13 @@ const (
 // planned change sets it read-only. The proxies send new ones only on the connections that sessions
 // keep. It ends these while they are idle, which can take a little longer. Unless the proxies are
 // drained, it also waits for other sessions to become idle.
-func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bool) error {
+func (a *actor) finish(ctx context.Context, patience time.Duration, areProxiesIdle bool) error {
 	pinned := a.pinnedSessions(ctx)
 	defer pinned.stop()
 	var working []uint64 // sessions that have worked without a pause since the start
 	for began, first := time.Now(), true; ; first = false {
 		sessions, err := a.working(ctx)
-		if client.ErrorNumber(err) != 0 && !isDrained { // transactions may be open, so they get their time
+		if client.ErrorNumber(err) != 0 && !areProxiesIdle { // transactions may be open, so they get their time
 			async.Sleep(ctx, patience-time.Since(began))
 		}
 		if err != nil {
@@ -48,14 +48,14 @@ func (a *actor) finish(ctx context.Context, patience time.Duration, isDrained bo
 			}
 			moving = moving || works || p.since < idleLeast
 		}
-		a.isIdle = isDrained && !slices.ContainsFunc(sessions, process.isWorking)
+		a.isIdle = areProxiesIdle && !slices.ContainsFunc(sessions, process.isWorking)
 		working = still
 		isOverdue := time.Since(began) >= patience
 		if isOverdue && time.Since(began) > idleMost {
 			pinned.giveUp(working)
 		}
 		poll := finishPoll
-		isQuiet := isDrained || !moving || time.Since(began) > idleMost
+		isQuiet := areProxiesIdle || !moving || time.Since(began) > idleMost
 		if pinned.endIdle(ctx, sessions, len(working) > 0 && !isOverdue) {
 			poll = pinnedPoll
 		} else if isOverdue || (len(working) == 0 && isQuiet) {

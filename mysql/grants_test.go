@@ -55,12 +55,12 @@ func Grants(flavor string) []string {
 // transactions as SQL, and with `discard` to revert them, which changes tables.
 func RescueGrants(flavor string, discard bool) []string {
 	const account = " TO `remora`@`%`"
-	privileges := accounts.MariaDBRescue
+	privileges := accounts.MariaDBSave
 	if flavor == string(gtid.MySQL) {
-		privileges = accounts.MySQLRescue
+		privileges = accounts.MySQLSave
 	}
 	if discard {
-		privileges = append(privileges[:len(privileges):len(privileges)], accounts.DiscardPrivileges(flavor)...)
+		privileges = append(privileges[:len(privileges):len(privileges)], accounts.RevertPrivileges(flavor)...)
 		if flavor == string(gtid.MariaDB) {
 			privileges = append(privileges, "BINLOG ADMIN") // sql_log_bin
 		}

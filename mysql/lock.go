@@ -19,7 +19,7 @@ import (
 // quorum round, and the next leader ends the session that has this lock.
 
 const (
-	opHold = "open the session for steps"
+	opLock = "open the session for steps"
 	// lockQuery also prepares the session for a long time, in which the defaults may change. It reads
 	// the holder first, or a holder that is just ending could leave neither the lock nor its ID.
 	lockQuery = "SET SESSION wait_timeout=86400;SET SESSION TRANSACTION READ WRITE;" +
@@ -31,19 +31,19 @@ const (
 	resetSession = "SET SESSION lock_wait_timeout=DEFAULT"
 )
 
-// heldSteps are the steps for which clients can be waiting. They share one session for each server.
-var heldSteps = []model.StepKind{model.SetReadOnly, model.StopReceiving, model.ApplyRelayLog, model.CatchUp,
+// lockedSteps are the steps for which clients can be waiting. They share one session for each server.
+var lockedSteps = []model.StepKind{model.SetReadOnly, model.StopReceiving, model.ApplyRelayLog, model.CatchUp,
 	model.Detach, model.Promote, model.Repoint, model.SetWritable, model.StartReplica,
 	model.RelaxSyncing, model.RestoreSyncing, model.ConfigureApplier}
 
-// Hold opens the session that the next steps on a server use, unless one was opened after
+// Lock opens the session that the next steps on a server use, unless one was opened after
 // notBefore. It ends the session that has the leader's lock, and takes the lock. After a success,
 // no batch of a former leader can run there. Errors are of type [*Error].
-func (s *Servers) Hold(ctx context.Context, addr topology.Addr, notBefore time.Time) error {
+func (s *Servers) Lock(ctx context.Context, addr topology.Addr, notBefore time.Time) error {
 	if s.held.isOpenSince(addr, notBefore) {
 		return nil
 	}
-	return s.as(ctx, opHold, addr, func(ctx context.Context, a *actor) error {
+	return s.as(ctx, opLock, addr, func(ctx context.Context, a *actor) error {
 		end, ok := s.takeTurn(ctx, addr)
 		if !ok {
 			return a.failed("a step is still running: %w", ctx.Err())
@@ -62,7 +62,7 @@ func (s *Servers) Hold(ctx context.Context, addr topology.Addr, notBefore time.T
 	})
 }
 
-// Release closes the sessions of [Servers.Hold] that no step uses.
+// Release closes the sessions of [Servers.Lock] that no step uses.
 func (s *Servers) Release() { s.held.close() }
 
 // takeTurn waits for the right to take and use the leader's lock on a server. ok is false if ctx
@@ -123,13 +123,13 @@ func (s *Servers) tryLock(ctx context.Context, a *actor) (holder uint64, err err
 	return 0, nil
 }
 
-// borrow gives a step the session of [Servers.Hold], if there is one. mayLock says that no other
+// borrow gives a step the session of [Servers.Lock], if there is one. mayLock says that no other
 // act of this leader uses the lock. The caller calls end when the step has returned its session.
 func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func()) {
-	if !slices.Contains(heldSteps, model.StepKind(a.op)) {
+	if !slices.Contains(lockedSteps, model.StepKind(a.op)) {
 		return false, func() {}
 	}
-	const replacing = 20 * time.Millisecond // and some round trips: Hold is replacing the session
+	const replacing = 20 * time.Millisecond // and some round trips: Lock is replacing the session
 	waiting, cancel := context.WithTimeout(ctx, replacing+5*a.limits.RoundTrip.D())
 	defer cancel()
 	end, mayLock = s.takeTurn(waiting, a.addr)

@@ -117,7 +117,7 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 	relays := map[*lab.Server]*relay{}
 	for _, server := range top.Servers {
 		relays[server] = startRelay(t, server, "")
-		must(t, s.Hold(ctx, relays[server].addr, time.Now()))
+		must(t, s.Lock(ctx, relays[server].addr, time.Now()))
 	}
 	count := func(server *lab.Server, step model.Step, want int32) {
 		t.Helper()
@@ -147,7 +147,7 @@ func TestTheRequestsOfASwitchoverAndAFailover(t *testing.T) {
 
 	// The replica starts with the second request. Later ones only watch it connect.
 	held := startRelay(t, other, "START ")
-	must(t, s.Hold(ctx, held.addr, time.Now()))
+	must(t, s.Lock(ctx, held.addr, time.Now()))
 	before, done := held.requests.Load(), make(chan error)
 	go func() { done <- s.Do(ctx, model.Step{Kind: model.Repoint, Target: held.addr, Source: addr(next)}) }()
 	<-held.holding
@@ -166,7 +166,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 		}
 		r := startRelay(t, replica, delayed)
 		former, _ := executorWithResults(t)
-		must(t, former.Hold(ctx, r.addr, time.Now()))
+		must(t, former.Lock(ctx, r.addr, time.Now()))
 		if r.holds == "" {
 			pause := sync.OnceFunc(func() { close(r.holding); <-r.release })
 			former.Confirm = func(context.Context) error { pause(); return nil }
@@ -179,7 +179,7 @@ func TestABatchOfAFormerLeaderDoesNotRunLate(t *testing.T) {
 		<-r.holding
 
 		next, _ := executorWithResults(t)
-		must(t, next.Hold(ctx, addr(replica), time.Now()))
+		must(t, next.Lock(ctx, addr(replica), time.Now()))
 		before, receiver := r.requests.Load(), look(t, replica).Source().IO
 		close(r.release)
 		eventually(t, "the batch has left", func() (bool, string) {
@@ -204,11 +204,11 @@ func TestABatchNeedsTheLockAndALaterQuorumRound(t *testing.T) {
 	ctx, replica := testContext(t), top.Servers[1]
 	s, _ := executorWithResults(t)
 	s.Verify = func(context.Context) error { return errors.New("deposed") }
-	if err := s.Hold(ctx, addr(replica), time.Now()); err == nil || s.held.take(addr(replica)) != nil {
+	if err := s.Lock(ctx, addr(replica), time.Now()); err == nil || s.held.take(addr(replica)) != nil {
 		t.Errorf("a deposed leader keeps a session: %v", err)
 	}
 	holder, _ := executorWithResults(t)
-	must(t, holder.Hold(ctx, addr(replica), time.Now()))
+	must(t, holder.Lock(ctx, addr(replica), time.Now()))
 	checks := 0
 	s.Confirm = func(context.Context) error { checks++; return nil }
 	must(t, s.Do(ctx, model.Step{Kind: model.Repoint, Target: addr(replica), Source: addr(top.Servers[2])}))

@@ -101,7 +101,7 @@ func TestAServerWithNoAdminWritesIsRevertedRejoinedAndPromoted(t *testing.T) {
 	must(t, old.Exec(ctx, "STOP SLAVE", "RESET SLAVE ALL", "SET SESSION sql_log_bin=0",
 		"CREATE EVENT lab.daily ON SCHEDULE EVERY 1 DAY DO DO 1", "SET SESSION sql_log_bin=1"))
 
-	_, err := s.Discard(ctx, Revert{Server: at, Set: extra})
+	_, err := s.Revert(ctx, RevertRequest{Server: at, Set: extra})
 	must(t, err)
 	level.expect(t, "the revert", "NO_LOCK_NO_ADMIN")
 
@@ -174,18 +174,18 @@ func TestARevertResetsTheBinaryLogsInSpiteOfAReader(t *testing.T) {
 	})
 	s := servers(t, relayConfig())
 	hasBackup.Store(true)
-	_, err := s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	_, err := s.Revert(testContext(t), RevertRequest{Server: at, Set: extra})
 	if err == nil || !strings.Contains(err.Error(), "backup") {
 		t.Errorf("during a backup: %v", err)
 	}
 	hasBackup.Store(false)
 	reconnects.Store(1000)
-	_, err = s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	_, err = s.Revert(testContext(t), RevertRequest{Server: at, Set: extra})
 	if err == nil || !strings.Contains(err.Error(), "stop that reader") {
 		t.Errorf("with a reader that is always faster: %v", err)
 	}
 	reconnects.Store(2)
-	_, err = s.Discard(testContext(t), Revert{Server: at, Set: extra})
+	_, err = s.Revert(testContext(t), RevertRequest{Server: at, Set: extra})
 	must(t, err)
 	if st := look(t, old); st.Executed.Contains(extra) || st.HasUnprovedRevert {
 		t.Errorf("the server is at %s", st.Executed)

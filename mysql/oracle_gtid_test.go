@@ -74,14 +74,14 @@ func TestGTIDsWithTags(t *testing.T) {
 		!strings.Contains(saved.String(), "5") {
 		t.Errorf("saved %+v, %v:\n%s", got, err, saved.String())
 	}
-	if _, err := s.Discard(testContext(t), Revert{Server: addr(old), Set: extra, IsDry: true}); err == nil ||
+	if _, err := s.Revert(testContext(t), RevertRequest{Server: addr(old), Set: extra, IsDry: true}); err == nil ||
 		!strings.Contains(err.Error(), "TRANSACTION_GTID_TAG") {
 		t.Errorf("without the privilege: %v", err)
 	}
 	for _, server := range []*lab.Server{old, next} {
 		unlogged(t, server, TagGrants()...)
 	}
-	back, err := s.Discard(testContext(t), Revert{Server: addr(old), Set: extra})
+	back, err := s.Revert(testContext(t), RevertRequest{Server: addr(old), Set: extra})
 	if err != nil || back.Rows != 1 || !back.From.Equal(st.Executed.Subtract(extra)) {
 		t.Fatalf("%+v, %v", back, err)
 	}

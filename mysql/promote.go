@@ -13,7 +13,7 @@ import (
 
 // promote makes a replica the primary. A test write verifies that it can commit, then promote
 // removes its source, sets semi-sync, and finally makes it writable. What remains in the relay log
-// is lost, so Drain comes before. If the server cannot commit, it remains a replica.
+// is lost, so ApplyRelayLog comes before. If the server cannot commit, it remains a replica.
 func (a *actor) promote(ctx context.Context, step model.Step) error {
 	if len(step.Settings) > 0 {
 		if err := a.keepSyncing(ctx, step); err != nil { // the record of the recovery reports the values

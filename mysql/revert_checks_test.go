@@ -63,7 +63,7 @@ func TestARevertAcceptsOnlyLaterChangesThatAreKnownToBeHarmless(t *testing.T) {
 			if name == "purged logs" {
 				purgeOlderLogs(t, primary)
 			}
-			_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+			_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 			want := map[bool]binlog.Cause{true: binlog.CauseChangedRow}[tt.isRefused]
 			if causeOf(err) != want || look(t, replica).HasUnprovedRevert {
 				t.Errorf("the error is %v", err)
@@ -159,7 +159,7 @@ func TestARevertOpensOnlyItsOwnTables(t *testing.T) {
 	sv, before, began := servers(t, testConfig()), opened(), time.Now()
 	_, err := sv.SaveTransactions(t.Context(), addr(s.Server), since(t, s.Server, s.base), asSQL(&bytes.Buffer{}))
 	must(t, err)
-	_, err = sv.Discard(t.Context(), Revert{Server: addr(s.Server), Set: since(t, s.Server, s.base)})
+	_, err = sv.Revert(t.Context(), RevertRequest{Server: addr(s.Server), Set: since(t, s.Server, s.base)})
 	must(t, err)
 	t.Logf("it took %v", time.Since(began))
 	if n := opened() - before; n >= tables {

@@ -88,7 +88,7 @@ func (x *interruptedRevert) attempt(allowed int) (isInterrupted bool, err error)
 	leader := quietServers(x.t)
 	defer leader.Close()
 	leader.Confirm = next
-	request := Revert{Server: addr(x.server), Set: x.set, Earlier: x.record.Revert,
+	request := RevertRequest{Server: addr(x.server), Set: x.set, Earlier: x.record.Revert,
 		Progress: func(int, int) { _ = next(x.t.Context()) }} // the next statement fails
 	request.Announce = func(change model.Change) error {
 		err := next(x.t.Context())
@@ -97,7 +97,7 @@ func (x *interruptedRevert) attempt(allowed int) (isInterrupted bool, err error)
 		}
 		return err
 	}
-	_, err = leader.Discard(testContext(x.t), request)
+	_, err = leader.Revert(testContext(x.t), request)
 	return allowed < 0, err
 }
 
@@ -214,11 +214,11 @@ func TestAServerThatHasWrittenAfterTheResetGetsNoPosition(t *testing.T) {
 	s.exec("UPDATE lab.stamps SET v=v+1")
 	s.close()
 	x := &interruptedRevert{t: t, server: s.Server, set: since(t, s.Server, s.base), crashes: never}
-	request := Revert{Server: addr(s.Server), Set: x.set, Announce: func(change model.Change) error {
+	request := RevertRequest{Server: addr(s.Server), Set: x.set, Announce: func(change model.Change) error {
 		x.record.Note(change, time.Now())
 		return errLeaderDied
 	}}
-	if _, err := servers(t, testConfig()).Discard(testContext(t), request); !errors.Is(err, errLeaderDied) {
+	if _, err := servers(t, testConfig()).Revert(testContext(t), request); !errors.Is(err, errLeaderDied) {
 		t.Fatal(err)
 	}
 	x.splitReset()

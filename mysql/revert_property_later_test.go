@@ -49,7 +49,7 @@ func (b *revertBench) checkLater(t *testing.T, c workload.Case) (v caseVerdict) 
 	replica.follow(t, primary) // a conflict may stop it
 	want := replica.dump(t)
 
-	_, err := b.servers.Discard(testContext(t), Revert{Server: addr(replica.Server), Set: extra})
+	_, err := b.servers.Revert(testContext(t), RevertRequest{Server: addr(replica.Server), Set: extra})
 	_, isFinal := errors.AsType[*model.FinalError](err)
 	switch obstacle, isRefused := errors.AsType[*binlog.Obstacle](err); {
 	case err == nil:

@@ -147,7 +147,7 @@ func (b *revertBench) check(t *testing.T, c workload.Case) (v caseVerdict) {
 		v.fail("the save failed", saveErr)
 	}
 
-	_, err := b.servers.Discard(testContext(t), Revert{Server: addr(b.old.Server), Set: extra})
+	_, err := b.servers.Revert(testContext(t), RevertRequest{Server: addr(b.old.Server), Set: extra})
 	obstacle, isRefused := errors.AsType[*binlog.Obstacle](err)
 	want, position := earlier, base
 	switch {

@@ -50,7 +50,7 @@ type Servers struct {
 	closed          sync.Map     // by address: the [closedEvents]
 	setups          sync.Map     // by address: the [setupMemory]
 	kept            keptSessions // for heartbeats
-	held            keptSessions // for steps, see Hold
+	held            keptSessions // for steps, see Lock
 	upstream        keptSessions // see ReadUpstream
 	turns           sync.Map     // by address, see takeTurn
 }
@@ -173,7 +173,7 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if step.Kind != model.ReleaseCommits && op != opHold { // a lost statement may be among the waiting commits
+	if step.Kind != model.ReleaseCommits && op != opLock { // a lost statement may be among the waiting commits
 		if err := a.endLostStatements(ctx); err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	return act(ctx, a)
 }
 
-// finishStep closes the session of a step. After one of heldSteps has succeeded, it keeps a session
+// finishStep closes the session of a step. After one of lockedSteps has succeeded, it keeps a session
 // that has the lock.
 func (s *Servers) finishStep(a *actor, isHeldStep bool) {
 	if !isHeldStep || !a.canReuseSession() {

@@ -95,8 +95,8 @@ func (p proxyOf) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions, 
 
 func (p proxyOf) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
-func (proxyOf) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
-	return peer.DrainReply{}, nil
+func (proxyOf) AttemptPause(context.Context, peer.AttemptRequest) (peer.AttemptReply, error) {
+	return peer.AttemptReply{}, nil
 }
 
 func (p proxyOf) FixProxy(ctx context.Context, fix diagnostics.Fix) error {

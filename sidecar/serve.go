@@ -280,7 +280,7 @@ func openServers(ports *external.Ports, passwords *logins, log *slog.Logger) (cl
 			known, _ = all.LoadOrStore(cluster, servers)
 		}
 		s := known.(*mysql.Servers)
-		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Rescuer: s, Locator: s, Examiner: s, Querier: s,
+		return leader.Adapters{Servers: s, Tester: s, Heartbeater: s, Reverter: s, Locator: s, Examiner: s, Querier: s,
 			Provisioner: s, Tables: s, Upstream: s}
 	}
 	return func() {

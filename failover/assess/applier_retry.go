@@ -19,7 +19,7 @@ func (s *Server) IsRetryHarmless() bool {
 		return false
 	}
 	x := s.Channel()
-	if x.raw.WillSkip || x.HasUntil || s.Record.Manual.IsHold() || s.cluster.Downtime(s.Addr) != nil {
+	if x.raw.WillSkip || x.HasUntil || s.Record.Manual.IsSuspended() || s.cluster.Downtime(s.Addr) != nil {
 		return false
 	}
 	setup := s.Setup()

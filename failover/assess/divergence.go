@@ -32,7 +32,7 @@ func (c *Cluster) ExtraOf(s *Server) gtid.Set {
 // Savings are the files in which a set of transactions was saved, and the transactions that are in
 // none of them.
 type Savings struct {
-	files []*model.Rescued
+	files []*model.SavedFile
 	// Untried are the transactions without any file, and unsafe those without a complete one.
 	Untried, unsafe gtid.Set
 }
@@ -73,7 +73,7 @@ func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set
 
 // String lists the files: "saved in FILE on NODE and saved in …".
 func (s Savings) String() string {
-	return xslices.Join(s.files, " and ", (*model.Rescued).String)
+	return xslices.Join(s.files, " and ", (*model.SavedFile).String)
 }
 
 // HasFiles reports whether some of the transactions are saved.
@@ -99,16 +99,16 @@ func (c *Cluster) IsSaved(a topology.Addr, set gtid.Set) bool {
 // IsHarmless reports whether the binary log has proved that a set of transactions changes no data
 // of users.
 func (c *Cluster) IsHarmless(a topology.Addr, set gtid.Set) bool {
-	return c.isSavedAs(a, set, (*model.Rescued).IsHarmless)
+	return c.isSavedAs(a, set, (*model.SavedFile).IsHarmless)
 }
 
 // MayBeReverted reports whether a set of transactions is saved, and no client can miss it.
 func (c *Cluster) MayBeReverted(a topology.Addr, set gtid.Set) bool {
-	return c.isSavedAs(a, set, (*model.Rescued).MayBeReverted)
+	return c.isSavedAs(a, set, (*model.SavedFile).MayBeReverted)
 }
 
 // isSavedAs reports whether a set is completely saved, and each of its files meets a condition.
-func (c *Cluster) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.Rescued) bool) bool {
+func (c *Cluster) isSavedAs(a topology.Addr, set gtid.Set, meets func(*model.SavedFile) bool) bool {
 	s := c.SavingsOf(a, set)
 	return !set.Empty() && s.unsafe.Empty() && len(xslices.Filter(s.files, meets)) == len(s.files)
 }
@@ -155,7 +155,7 @@ func (c *Cluster) savedErrant(s *Server) gtid.Set {
 
 // HasHeartbeats reports whether some of the transactions are Remora's own heartbeats.
 func (s Savings) HasHeartbeats() bool {
-	return slices.ContainsFunc(s.files, func(r *model.Rescued) bool { return r.Heartbeats > 0 })
+	return slices.ContainsFunc(s.files, func(r *model.SavedFile) bool { return r.Heartbeats > 0 })
 }
 
 // PurgedExtra returns the transactions that only a server has, and that its binary logs no

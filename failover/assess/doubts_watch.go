@@ -72,11 +72,11 @@ func (c *Cluster) mayReset(s *Server) bool {
 func (c *Cluster) noteRemovedSource(s *Server) {
 	r := s.Record
 	r.Doubts = r.Doubts.With(model.Doubt{Kind: model.DoubtSourceRemoved, Since: c.Snapshot.TakenAt, IsDetached: true})
-	c.hold(s, model.ManualState{Action: model.MoveDetach, Source: r.Watch.Source})
+	c.suspend(s, model.ManualState{Action: model.MoveDetach, Source: r.Watch.Source})
 	r.Watch = model.Watch{}
 }
 
-func (c *Cluster) hold(s *Server, state model.ManualState) {
+func (c *Cluster) suspend(s *Server, state model.ManualState) {
 	if d := c.Downtime(s.Addr); (d == nil || !d.IsDrain()) && s.Record.Manual.Action != state.Action {
 		s.Record.Manual = state
 	}
@@ -90,7 +90,7 @@ func (c *Cluster) endDetachment(s *Server) {
 	}
 	s.Record.Manual = model.ManualState{}
 	if s.Channel().IsIdle() && c.ActiveRejoin(s.Addr) == nil {
-		c.hold(s, model.ManualState{Action: model.MoveStop})
+		c.suspend(s, model.ManualState{Action: model.MoveStop})
 	}
 }
 
@@ -155,6 +155,6 @@ func (c *Cluster) hasExecutedUnreceived(s *Server) bool {
 
 func (c *Cluster) noteSetPosition(s *Server, before, now *model.Halt) {
 	c.doubtChanges(s, model.Doubt{Kind: model.DoubtPositionSet, After: before.Executed})
-	c.hold(s, model.ManualState{Action: model.MoveStop})
+	c.suspend(s, model.ManualState{Action: model.MoveStop})
 	s.Record.Watch.Halt = now
 }

@@ -232,7 +232,7 @@ func (s *Server) logsEveryCommit() bool {
 
 // savedParts returns the loss that a file shows, if any. MariaDB uses up the GTID of a commit that
 // fails on a full disk, so a GTID that a whole log lacks is no loss.
-func savedParts(r model.Rescued, isLogWhole bool) (parts []model.LostPart) {
+func savedParts(r model.SavedFile, isLogWhole bool) (parts []model.LostPart) {
 	message := fmt.Sprintf("%s of %s were %s", ClipSet(r.Set), r.Server, r)
 	if r.Transactions > 0 {
 		data := r.Data

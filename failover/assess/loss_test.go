@@ -99,7 +99,7 @@ func TestAnOldPrimaryIsComparedOnce(t *testing.T) {
 			Outcome: model.Succeeded, To: scene.At("b"), EndedAt: scene.Noon.Add(-time.Minute)})
 	}
 	file := func(c *model.Input) {
-		c.Rescued = []model.Rescued{{Server: scene.At("a"), Set: gtid.MustParse("0-1-(101..105)"), At: scene.Noon,
+		c.Rescued = []model.SavedFile{{Server: scene.At("a"), Set: gtid.MustParse("0-1-(101..105)"), At: scene.Noon,
 			Transactions: 1,
 			Data:         gtid.MustParse("0-1-(103)"), Obsolete: true}}
 	}

@@ -254,8 +254,8 @@ func (c *Cluster) sharedDomain(source *model.UpstreamReading) gtid.Set {
 	return own.Subtract(own.OutsideDomainsOf(source.Executed)).Subtract(source.Executed)
 }
 
-// isUpstreamHeld reports whether a person has stopped the primary's channel from the upstream.
-func (c *Cluster) isUpstreamHeld(x *Channel) bool {
+// isUpstreamStopped reports whether a person has stopped the primary's channel from the upstream.
+func (c *Cluster) isUpstreamStopped(x *Channel) bool {
 	hasRun := !x.NeverConnected && c.Site.ChannelBoot == c.Primary.AddrAndBootID()
 	return hasRun && x.IsStoppedManually() && !c.Primary.IsInterrupted(x)
 }
@@ -270,7 +270,7 @@ func (c *Cluster) WhyNotFollow() *reason.Reason {
 		return reason.New(c.Primary.Integrity.Message)
 	case x != nil && x.SQLErrno != 0:
 		return reason.Newf("its SQL thread has stopped with error %d: %s", x.SQLErrno, x.SQLError)
-	case x != nil && c.isUpstreamHeld(x):
+	case x != nil && c.isUpstreamStopped(x):
 		return reason.New("somebody has stopped it")
 	case source == nil:
 		return why

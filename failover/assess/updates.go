@@ -41,7 +41,7 @@ func (c *Cluster) updateRecords() {
 		if s.Fresh() && c.SourceOf(s.Addr) == r.Source {
 			r.Source = ""
 		}
-		c.updateHeld(s, r)
+		c.updateStoppedByPerson(s, r)
 		c.updateErrant(s, r)
 	}
 	if c.Primary != nil {
@@ -52,7 +52,7 @@ func (c *Cluster) updateRecords() {
 }
 
 func (c *Cluster) updatePrimary(r *model.Record) {
-	r.Acks, r.Source, r.Held, r.StartedIdle = model.Acks{}, "", model.Threads{}, false
+	r.Acks, r.Source, r.StoppedByPerson, r.StartedIdle = model.Acks{}, "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	r.WasDetached = r.WasDetached && !c.isDetachmentSettled(r)
 	if c.Primary.Fresh() && c.Primary.IsWritableOrTop() {
@@ -167,9 +167,9 @@ func (c *Cluster) NextClaims() (list []model.Claim) {
 	return list
 }
 
-// ObsoleteRescues returns the files of transactions that their server no longer has, for example
-// after a discard. These files say nothing about later transactions with the same GTIDs.
-func (c *Cluster) ObsoleteRescues() (files []string) {
+// ObsoleteSaved returns the files of transactions that their server no longer has, for example
+// after a revert. These files say nothing about later transactions with the same GTIDs.
+func (c *Cluster) ObsoleteSaved() (files []string) {
 	for n := range c.Rescued {
 		r := &c.Rescued[n]
 		if s := c.Server(r.Server); !r.Obsolete && s.Fresh() && s.ReadAt.After(r.At) &&

@@ -10,15 +10,15 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
+// updateStoppedByPerson records which threads of a replica a person has stopped. During a recovery, Remora
 // stops threads itself, so only those count that were stopped before.
-func (c *Cluster) updateHeld(s *Server, r *model.Record) {
+func (c *Cluster) updateStoppedByPerson(s *Server, r *model.Record) {
 	x := s.Channel()
 	switch {
 	case !s.Fresh():
 		return
 	case x == nil || s.MultiSource():
-		r.Held, r.StartedIdle = model.Threads{}, false
+		r.StoppedByPerson, r.StartedIdle = model.Threads{}, false
 		return
 	}
 	r.StartedIdle = (r.StartedIdle || s.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
@@ -26,14 +26,14 @@ func (c *Cluster) updateHeld(s *Server, r *model.Record) {
 	if c.Intent != nil {
 		before = c.Intent.SettingsOf(s.Addr).Stopped
 	}
-	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(s))
+	isManual := r.Manual.IsSuspended() || (!r.StartedIdle && c.respectsStop(s))
 	stopped := stoppedThreads(x).Without(r.Undo.StoppedOn(x.Name))
-	r.Held = model.Threads{
-		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),
-		Applier:  stopped.Applier && (isManual || r.Held.Applier || before.Applier),
+	r.StoppedByPerson = model.Threads{
+		Receiver: stopped.Receiver && (isManual || r.StoppedByPerson.Receiver || before.Receiver),
+		Applier:  stopped.Applier && (isManual || r.StoppedByPerson.Applier || before.Applier),
 	}
 	if x.HasUntil { // a person has told the applier where to stop
-		r.Held.Applier = true
+		r.StoppedByPerson.Applier = true
 	}
 }
 

@@ -41,7 +41,7 @@ func (c *Cluster) isUndone(s *Server, u model.Undo) bool {
 		// Until its time limit, the step may still stop the threads that a reading shows running.
 		deadline := c.LocalTime(u.At).Add(model.Repoint.Info().Limit)
 		isOver := s.ReadAt.After(deadline) && !c.HasPendingStatement(s)
-		return s.Record.Manual.IsHold() || (isOver && s.InterruptedChannel() == nil)
+		return s.Record.Manual.IsSuspended() || (isOver && s.InterruptedChannel() == nil)
 	}
 	mayStillChange := !isPrimary && c.HasPendingStatement(s) // a step announces a change before it makes it
 	return sinceRecovery > 0 && !mayStillChange && c.isManualSettingRestored(s, u.Kind)
@@ -59,7 +59,7 @@ func (c *Cluster) isManualSettingRestored(s *Server, kind model.UndoKind) bool {
 			return true
 		}
 		isApplierStopped := stoppedThreads(x).Applier || x.HasUntil
-		return s.Record.Held.Applier && !isApplierStopped // a person who starts the applier wants replication
+		return s.Record.StoppedByPerson.Applier && !isApplierStopped // a person who starts the applier wants replication
 	case model.RemovedDelay:
 		return s == c.Primary || s.IsDelayed()
 	}

@@ -18,7 +18,7 @@ func (k *check) relayLog() (*reason.Reason, *model.Refusal) {
 	if !s.IsReplica() || s.HasAppliedAll() || s.Record.Cloning != nil || k.keepsRelayLog() {
 		return nil, nil
 	}
-	if k.step.Kind == model.Discard || k.step.Kind == model.Clone { // a donor may lag
+	if k.step.Kind == model.Revert || k.step.Kind == model.Clone { // a donor may lag
 		keeper = k.Primary
 	}
 	if source := k.Server(k.SourceOf(s.Addr)); keeper == nil && source.Fresh() {
@@ -82,7 +82,7 @@ func AdviseSavingRelayLog(c *assess.Cluster, s *assess.Server) string {
 
 // refuseRevertWithoutPrimary keeps the binary logs that a survivor of the primary may need.
 func (k *check) refuseRevertWithoutPrimary() *model.Refusal {
-	if k.step.Kind != model.Discard || k.Primary.Fresh() {
+	if k.step.Kind != model.Revert || k.Primary.Fresh() {
 		return nil
 	}
 	why := k.WhyLogsAreNeeded(k.server)
@@ -109,7 +109,7 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	if no := k.refuseRevertWithoutPrimary(); no != nil {
 		return reason.New(message), no
 	}
-	wasAllowed := k.IsPromotionOrCommand || (k.step.Kind == model.Discard && k.server.HasOpenRevert())
+	wasAllowed := k.IsPromotionOrCommand || (k.step.Kind == model.Revert && k.server.HasOpenRevert())
 	if extra := k.ExtraOf(k.server); !wasAllowed && !k.IsSaved(k.step.Target, extra) {
 		return reason.New(message), model.RefuseServer(k.step.Target, "last_copy", "%s has the only copy of %s",
 			k.step.Target, assess.ClipSet(extra)).Advising("wait until Remora has saved them")

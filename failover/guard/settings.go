@@ -12,8 +12,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// refuseHeld refuses a step that would start what a person has stopped.
-func (k *check) refuseHeld() *model.Refusal {
+// refuseStoppedByPerson refuses a step that would start what a person has stopped.
+func (k *check) refuseStoppedByPerson() *model.Refusal {
 	return model.RefuseServer(k.step.Target, "stopped_manually", "replication on %s was stopped manually", k.step.Target).
 		Advising("start replication on the replica when you no longer need its present data")
 }
@@ -21,7 +21,7 @@ func (k *check) refuseHeld() *model.Refusal {
 // receiver keeps a receiver stopped unless commits need it. A repair may still give it a new
 // source. Otherwise it would fetch the lost transactions of an old primary when it is started.
 func (k *check) receiver() (*reason.Reason, *model.Refusal) {
-	if !k.server.Record.Held.Receiver {
+	if !k.server.Record.StoppedByPerson.Receiver {
 		return nil, nil
 	}
 	message := fmt.Sprintf("starts the IO thread on %s, which was stopped manually", k.step.Target)
@@ -34,7 +34,7 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 		k.step.Limits.KeepsReceiver = true
 		return nil, nil
 	}
-	return reason.New(message), k.refuseHeld()
+	return reason.New(message), k.refuseStoppedByPerson()
 }
 
 // applier keeps an applier stopped, because the next transaction may be the one that destroys what
@@ -42,7 +42,7 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	s := k.server
 	switch {
-	case !s.Record.Held.Applier:
+	case !s.Record.StoppedByPerson.Applier:
 		return nil, nil
 	case k.IsPromotionOrCommand:
 		return reason.Newf("starts the SQL thread on %s, which was stopped manually", s.Addr), nil
@@ -57,7 +57,7 @@ func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	case act == model.Repoint && !runsUntil, act == model.StartReplica && s.Channel().IO == topology.ThreadNo:
 		return nil, nil
 	}
-	return nil, k.refuseHeld()
+	return nil, k.refuseStoppedByPerson()
 }
 
 func (k *check) delay() (*reason.Reason, *model.Refusal) {
@@ -142,8 +142,8 @@ func (k *check) applierRestart() (*reason.Reason, *model.Refusal) {
 	message := reason.Newf("restarts the SQL thread on %s", s.Addr)
 	other, isOtherStopped := xslices.Find(k.Servers, func(o *assess.Server) bool { return o.InterruptedChannel() != nil })
 	switch {
-	case s.Record.Held.Any():
-		return message, k.refuseHeld()
+	case s.Record.StoppedByPerson.Any():
+		return message, k.refuseStoppedByPerson()
 	case !k.Primary.Fresh() || !s.Replicates() || !s.Receives(k.SourceOf(s.Addr)):
 		return message, model.RefuseServer(k.step.Target, "last_copy", "%s is not replicating from a running primary", k.step.Target).
 			Advising("repair replication first")

@@ -93,7 +93,7 @@ func (l Attempts) With(owner Owner, res StepResult, err error) Attempts {
 	l = xslices.Filter(l, func(t Attempt) bool {
 		return t.Owner != OwnerRepair || res.Started.Sub(t.First) < policy.RepairWindow
 	})
-	if res.Step.Kind == Discard && res.Error == "" { // the next extra transactions are other ones
+	if res.Step.Kind == Revert && res.Error == "" { // the next extra transactions are other ones
 		saving := StepKey{Kind: SaveErrant, Target: res.Step.Target}
 		l = xslices.Filter(l, func(t Attempt) bool { return t.Step != saving })
 	}

@@ -45,7 +45,7 @@ func TestARevertEndsTheCountOfSaves(t *testing.T) {
 	save, other := Step{Kind: SaveErrant, Target: "a:3306"}, Step{Kind: SaveErrant, Target: "b:3306"}
 	for text, want := range map[string]int{"": 0, "denied": 1} {
 		list := Attempts{}.With(OwnerRepair, StepResult{Step: save}, nil).With(OwnerRepair, StepResult{Step: other}, nil).
-			With(OwnerRepair, StepResult{Step: Step{Kind: Discard, Target: "a:3306"}, Error: text}, nil)
+			With(OwnerRepair, StepResult{Step: Step{Kind: Revert, Target: "a:3306"}, Error: text}, nil)
 		if list.Find(OwnerRepair, save).Count != want || list.Find(OwnerRepair, other).Count != 1 {
 			t.Errorf("after the error %q: %+v", text, list)
 		}

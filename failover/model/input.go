@@ -55,7 +55,7 @@ type Committed struct {
 	// AwaitsConsent is true if Remora manages the cluster, and that command would still allow it.
 	AwaitsConsent bool `json:"awaits_consent,omitempty"`
 	// Rescued lists the saved transactions, the newest last.
-	Rescued []Rescued `json:"rescued,omitempty"`
+	Rescued []SavedFile `json:"rescued,omitempty"`
 	// Properties are the tags and the other stored properties. Policy.Servers already includes them.
 	Properties []policy.Properties `json:"properties,omitempty"`
 	// Promotable are the servers that every route lists which a proxy may still hold.

@@ -85,14 +85,14 @@ type ManualState struct {
 	By     string        `json:"by,omitempty"`
 }
 
-// IsHold reports whether an operator has stopped or detached the server, so that it must not
+// IsSuspended reports whether an operator has stopped or detached the server, so that it must not
 // replicate.
-func (m ManualState) IsHold() bool { return m.Action == MoveStop || m.Action == MoveDetach }
+func (m ManualState) IsSuspended() bool { return m.Action == MoveStop || m.Action == MoveDetach }
 
 // DescribeStop returns the reason why an operation has not succeeded. For moves, it names the one
 // that has failed.
 func (o *Operation) DescribeStop() string {
-	hasReverted := slices.ContainsFunc(o.Steps, func(r StepResult) bool { return r.Step.Kind == Discard && r.Error == "" })
+	hasReverted := slices.ContainsFunc(o.Steps, func(r StepResult) bool { return r.Step.Kind == Revert && r.Error == "" })
 	if hasReverted && o.State == OperationCancelled {
 		return o.Message + ", but the extra transactions were already reverted"
 	}

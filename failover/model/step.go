@@ -24,7 +24,7 @@ type Step struct {
 	// Reason describes in a sentence why the step is needed.
 	Reason string `json:"reason"`
 
-	// Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
+	// Until is what Target must have executed for CatchUp. For SaveErrant, Revert and Inject it
 	// contains the transactions concerned, and for ReleaseCommits those that the replicas have.
 	// For Repoint, a replica with an old GTID position continues after them.
 	Until gtid.Set `json:"until,omitzero"`

@@ -55,8 +55,8 @@ const (
 	StopReplica StepKind = "stop_replica"
 	// SaveErrant saves the transactions of Target in Until as SQL. It changes nothing on the server.
 	SaveErrant StepKind = "save_errant"
-	// Discard reverts the transactions of Target in Until.
-	Discard StepKind = "discard"
+	// Revert reverts the transactions of Target in Until.
+	Revert StepKind = "discard"
 	// Clone replaces all data of Target by those of Source.
 	Clone StepKind = "clone"
 	// DisableEvents disables the scheduled events on Target, an old primary.
@@ -191,7 +191,7 @@ var stepKindTable = map[StepKind]StepKindInfo{
 		Starts: StartsNoReplication, Effects: []EffectKind{DeletesRelayLog}}, // MariaDB does at the next start
 	SaveErrant: {Name: "save errant transactions of TARGET", Executor: ByLeader, Limit: 10 * time.Minute,
 		Starts: StartsNoReplication, LongRunning: true},
-	Discard: {Name: "revert errant transactions on TARGET", Executor: ByLeader, Limit: 10 * time.Minute,
+	Revert: {Name: "revert errant transactions on TARGET", Executor: ByLeader, Limit: 10 * time.Minute,
 		Starts:  StartsFromAnySource,
 		Effects: []EffectKind{RevertsRows, DeletesBinaryLog, DeletesRelayLog}},
 	Clone: {Name: "clone TARGET from SOURCE", Executor: ByLeader, Limit: usual,

@@ -92,7 +92,7 @@ func failed(op model.Operation, why string) model.Operation {
 		op.Remedy = fmt.Sprintf("correct the cause. Make sure that %s runs, and that no copy is running there. To copy again, %s",
 			t.Server, resumeCommand(&op))
 	case model.PhaseReverting:
-		op.Remedy = fmt.Sprintf("correct the cause. Then %s", discardCommand(&op)) +
+		op.Remedy = fmt.Sprintf("correct the cause. Then %s", revertCommand(&op)) +
 			". If the cause says to clone the server, use --clone instead of --discard"
 	default:
 		op.Remedy = fmt.Sprintf("correct the cause. Then %s", resumeCommand(&op))
@@ -100,7 +100,7 @@ func failed(op model.Operation, why string) model.Operation {
 	return op
 }
 
-func discardCommand(op *model.Operation) string {
+func revertCommand(op *model.Operation) string {
 	return fmt.Sprintf("run `remora server rejoin %s %s --discard` again", op.Cluster, op.Server.ShellWord())
 }
 
@@ -162,7 +162,7 @@ func resume(c *assess.Cluster, op model.Operation, repeats bool, now time.Time) 
 	case !hasFailed: // a paused task continues in its phase
 	case op.Discard && t.Phase == model.PhaseReverting: // the server may have more rows by now
 		return op, model.RefuseServer(op.Server, "request", "a new attempt to revert needs a new confirmation").
-			Advising("%s", discardCommand(&op))
+			Advising("%s", revertCommand(&op))
 	case repeats:
 		t.Phase = model.PhaseDraining
 	case t.Phase == model.PhaseCommand && s.Fresh() && !s.RestartedSince(t.BootID):

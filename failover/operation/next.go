@@ -217,7 +217,7 @@ func (t *decider) drain() Action {
 	a := t.enter(model.PhaseDraining)
 	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
 		a.Change.Drain = &model.Downtime{Server: t.server.Addr, By: t.op.By, Operation: t.op.ID,
-			Reason: t.drainReason(), WasStopped: t.server.Record.Held.Any()}
+			Reason: t.drainReason(), WasStopped: t.server.Record.StoppedByPerson.Any()}
 	}
 	return a
 }
@@ -330,7 +330,7 @@ func wasStoppedBefore(s *assess.Server, drain *model.Downtime) bool {
 	if drain != nil {
 		return drain.WasStopped
 	}
-	return s.Record.Held.Any()
+	return s.Record.StoppedByPerson.Any()
 }
 
 func (t *decider) starting() Action {
@@ -387,7 +387,7 @@ func (t *decider) replaceData() Action {
 	}
 	last := steps[len(steps)-1]
 	phase, changesData := map[model.StepKind]model.Phase{model.Clone: model.PhaseCopying,
-		model.Discard: model.PhaseReverting}[last.Kind]
+		model.Revert: model.PhaseReverting}[last.Kind]
 	if !changesData {
 		return t.enter(model.PhaseAttaching)
 	}
@@ -413,10 +413,10 @@ func (t *decider) attaching() Action {
 	case !t.op.IsRejoin() && s.IsEmpty(): // the policy may begin a copy
 		no = model.RefuseServer(s.Addr, "stopped", "%s is empty", s.Addr).
 			Advising("run `remora server add %s %s`", t.op.Cluster, s.Addr.ShellWord())
-	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsHold()):
+	case t.op.IsRejoin() || (s.Fresh() && !s.IsReplica() && !s.Record.Manual.IsSuspended()):
 		steps, no = repair.PlanRejoin(without(t.Cluster, &t.op), model.RejoinRequest{Server: s.Addr,
 			Restored: t.op.Restored, AllowDataLoss: t.op.AllowDataLoss})
-	case s.Record.Manual.IsHold(), s.IsReplica() && s.Channel().HasUntil:
+	case s.Record.Manual.IsSuspended(), s.IsReplica() && s.Channel().HasUntil:
 		no = model.RefuseServer(s.Addr, "stopped", "an operator has stopped replication on %s", s.Addr).
 			Advising("run `remora replica start %s`", s.Addr.ShellWord())
 	case !s.Fresh() || s.Channel().IsStopped():

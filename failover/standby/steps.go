@@ -218,7 +218,7 @@ func revert(c *assess.Cluster) *model.Step {
 		}
 	}
 	s := list[0]
-	step := &model.Step{Kind: model.Discard, Target: s.Addr, Until: extraOn(c, s),
+	step := &model.Step{Kind: model.Revert, Target: s.Addr, Until: extraOn(c, s),
 		Reason: fmt.Sprintf("the upstream lacks %s", assess.ClipSet(c.Site.Reverting))}
 	switch {
 	case s.IsReplica():

@@ -40,8 +40,8 @@ func (c Client) PrepareProxy(ctx context.Context, r PrepareRequest) error {
 	return c.Do(ctx, http.MethodPost, "/peer/v1/proxy/prepare", r, nil)
 }
 
-// DrainProxy makes one attempt to pause writes in the node's proxy.
-func (c Client) DrainProxy(ctx context.Context, r DrainRequest) (reply DrainReply, err error) {
+// AttemptPause makes one attempt to pause writes in the node's proxy.
+func (c Client) AttemptPause(ctx context.Context, r AttemptRequest) (reply AttemptReply, err error) {
 	return reply, c.Do(ctx, http.MethodPost, "/peer/v1/proxy/drain", r, &reply)
 }
 

@@ -187,8 +187,8 @@ type PrepareRequest struct {
 	Hold Hold `json:"hold,omitzero"`
 }
 
-// DrainRequest asks a sidecar for one attempt to pause writes.
-type DrainRequest struct {
+// AttemptRequest asks a sidecar for one attempt to pause writes.
+type AttemptRequest struct {
 	Cluster string `json:"cluster"`
 	// Hold is the attempt. Without it, the sidecar only says whether its clients need attempts.
 	Hold Hold `json:"hold,omitzero"`
@@ -196,8 +196,8 @@ type DrainRequest struct {
 	HasFailed bool `json:"has_failed,omitempty"`
 }
 
-// DrainReply is the answer to a [DrainRequest].
-type DrainReply struct {
+// AttemptReply is the answer to a [AttemptRequest].
+type AttemptReply struct {
 	// NeedsAttempts is true if clients use transactions or advisory locks.
 	NeedsAttempts bool `json:"needs_attempts,omitempty"`
 	// WasSkipped is true if the proxy has not held writes.

@@ -193,8 +193,8 @@ func (n *fakeNode) PinnedSessions(context.Context) ([]diagnostics.PinnedSessions
 
 func (n *fakeNode) PrepareProxy(_ context.Context, r peer.PrepareRequest) error { return n.note(r) }
 
-func (n *fakeNode) DrainProxy(_ context.Context, r peer.DrainRequest) (peer.DrainReply, error) {
-	return peer.DrainReply{}, n.note(r)
+func (n *fakeNode) AttemptPause(_ context.Context, r peer.AttemptRequest) (peer.AttemptReply, error) {
+	return peer.AttemptReply{}, n.note(r)
 }
 
 func (n *fakeNode) FixProxy(_ context.Context, fix diagnostics.Fix) error { return n.note(fix) }

@@ -132,7 +132,7 @@ func bodies(t *testing.T, s *server) map[string]any {
 	all := map[string]any{
 		"POST /peer/v1/report": peer.Report{}, "POST /peer/v1/hello": peer.Hello{},
 		"POST /peer/v1/probe": peer.ProbeRequest{}, "POST /peer/v1/proxy/prepare": peer.PrepareRequest{},
-		"POST /peer/v1/proxy/drain":     peer.DrainRequest{},
+		"POST /peer/v1/proxy/drain":     peer.AttemptRequest{},
 		"POST /peer/v1/doctor/node/fix": diagnostics.Fix{},
 		"POST /peer/v1/proxy/setup":     peer.SetupRequest{}, "POST /agent/v1/setup": peer.SetupReport{},
 		"POST /agent/v1/report": peer.AgentReport{}, "POST /agent/v1/routes": peer.RoutesRequest{},

@@ -64,7 +64,7 @@ func (s *server) sidecarRoutes(node PeerService) []route {
 				return nil, node.PrepareProxy(r.Context(), p)
 			})},
 		{unlisted("POST /peer/v1/proxy/drain", access.Sidecar),
-			handle(s, func(r *http.Request, d peer.DrainRequest) (any, error) { return node.DrainProxy(r.Context(), d) })},
+			handle(s, func(r *http.Request, d peer.AttemptRequest) (any, error) { return node.AttemptPause(r.Context(), d) })},
 		{unlisted("POST /peer/v1/doctor/node/fix", access.Sidecar),
 			handle(s, func(r *http.Request, fix diagnostics.Fix) (any, error) {
 				return nil, node.FixProxy(r.Context(), fix)
@@ -95,8 +95,8 @@ type PeerService interface {
 	ExamineNode(ctx context.Context) (doctor.Node, error)
 	PinnedSessions(ctx context.Context) ([]diagnostics.PinnedSessions, error)
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
-	// DrainProxy makes one attempt to pause writes in this node's proxy.
-	DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error)
+	// AttemptPause makes one attempt to pause writes in this node's proxy.
+	AttemptPause(ctx context.Context, r peer.AttemptRequest) (peer.AttemptReply, error)
 	ProxySetup(ctx context.Context, r peer.SetupRequest) (*doctor.Setup, error)
 	SubmitSetup(ctx context.Context, r peer.SetupReport) (peer.SetupReply, error)
 	FixProxy(ctx context.Context, fix diagnostics.Fix) error

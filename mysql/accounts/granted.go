@@ -104,8 +104,8 @@ func (g Granted) Account(me string, r *dialect.Reading) doctor.Account {
 	a := doctor.Account{Name: FromCurrentUser(me), Missing: map[doctor.Use][]string{}, Grant: map[doctor.Use][]string{}}
 	need := map[doctor.Use][]string{
 		doctor.UseAlways: BasicPrivileges(r),
-		doctor.UseRescue: MariaDBRescue, doctor.UseEvents: MariaDBEvents,
-		doctor.UseDiscard: append([]string{"SELECT"}, DiscardPrivileges(r.State.Flavor)...),
+		doctor.UseSave:   MariaDBSave, doctor.UseEvents: MariaDBEvents,
+		doctor.UseRevert: append([]string{"SELECT"}, RevertPrivileges(r.State.Flavor)...),
 	}
 	if !r.IsMariaDB() {
 		events := MySQLEvents
@@ -113,9 +113,9 @@ func (g Granted) Account(me string, r *dialect.Reading) doctor.Account {
 			events = MySQLEventsBefore82
 		}
 		need[doctor.UseEvents] = events
-		need[doctor.UseRescue], need[doctor.UseClone] = MySQLRescue, MySQLClone
+		need[doctor.UseSave], need[doctor.UseClone] = MySQLSave, MySQLClone
 		if r.Release() >= 80300 {
-			need[doctor.UseDiscard] = append(need[doctor.UseDiscard], MySQLTag)
+			need[doctor.UseRevert] = append(need[doctor.UseRevert], MySQLTag)
 		}
 	}
 	a.Executes = g.executable()

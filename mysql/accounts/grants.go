@@ -67,21 +67,21 @@ const MySQLTag = "TRANSACTION_GTID_TAG"
 
 // The further privileges to save transactions, to clone a server, and to revert transactions.
 var (
-	MariaDBRescue = []string{
+	MariaDBSave = []string{
 		"REPLICATION SLAVE", // the binary logs' contents
 		"BINLOG MONITOR",    // their names
 		"SELECT",            // the names and types of columns
 	}
-	MySQLRescue = []string{"SELECT"}
-	MySQLClone  = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
+	MySQLSave  = []string{"SELECT"}
+	MySQLClone = []string{"CLONE_ADMIN", "BACKUP_ADMIN", "INSERT"} // INSERT: on mysql.plugin, to install it
 )
 
 // firstApplier is the first release of MySQL that has the privilege REPLICATION_APPLIER.
 const firstApplier = 80018
 
-// DiscardPrivileges returns what a revert needs in addition to SELECT. The first one permits BINLOG
+// RevertPrivileges returns what a revert needs in addition to SELECT. The first one permits BINLOG
 // statements. Without the others, information_schema hides triggers and foreign keys.
-func DiscardPrivileges(flavor string) []string {
+func RevertPrivileges(flavor string) []string {
 	apply := "REPLICATION_APPLIER"
 	if flavor == string(gtid.MariaDB) {
 		apply = "BINLOG REPLAY"

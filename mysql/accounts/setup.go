@@ -68,14 +68,14 @@ func (a New) identifiedBy(password, literal string) string {
 // privileges leaves out what one of the servers does not know, because such a GRANT would stop
 // replication there.
 func (a New) privileges() []string {
-	list, revert := slices.Concat(MariaDBBasic, MariaDBRescue, MariaDBEvents), DiscardPrivileges(a.Servers[0].Flavor)
+	list, revert := slices.Concat(MariaDBBasic, MariaDBSave, MariaDBEvents), RevertPrivileges(a.Servers[0].Flavor)
 	if a.Servers[0].Flavor == string(gtid.MySQL) {
 		var releases []int
 		for _, s := range a.Servers {
 			releases = append(releases, (&dialect.Reading{State: s}).Release())
 		}
 		oldest, newest := slices.Min(releases), slices.Max(releases)
-		list = slices.Concat(MySQLBasic, MySQLRescue, MySQLClone, []string{"EVENT"})
+		list = slices.Concat(MySQLBasic, MySQLSave, MySQLClone, []string{"EVENT"})
 		switch {
 		case oldest >= 80300:
 			list = append(slices.Concat(list, MySQLEvents), MySQLTag)

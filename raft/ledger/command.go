@@ -54,8 +54,8 @@ type Command struct {
 	NoteCommit      *NoteCommit      `json:"note_commit,omitempty" action:"record the first commit"`
 	NoteShutdown    *NoteShutdown    `json:"note_shutdown,omitzero" action:"record the shutdown" feature:"shutdown"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
-	Rescue          *Rescue          `json:"rescue,omitempty" action:"record saved transactions"`
-	ExpireRescues   *ExpireRescues   `json:"expire_rescues,omitempty" action:"expire saved transactions"`
+	RecordSaved     *RecordSaved     `json:"rescue,omitempty" action:"record saved transactions"`
+	ExpireSaved     *ExpireSaved     `json:"expire_rescues,omitempty" action:"expire saved transactions"`
 	RecordHook      *RecordHook      `json:"record_hook,omitempty" action:"record the hook"`
 	NoteHookRun     *NoteHookRun     `json:"note_hook_run,omitempty" action:"record the run of the hook"`
 	AddToken        *AddToken        `json:"add_token,omitempty" action:"create the token"`
@@ -300,17 +300,17 @@ type RecordHook struct {
 	Done       bool              `json:"done,omitempty"`
 }
 
-// Rescue records that a sidecar has saved the errant transactions of a server as SQL.
-type Rescue struct {
-	Cluster string        `json:"cluster"`
-	Rescued model.Rescued `json:"rescued"` // zero At: the time of the command
+// RecordSaved records that a sidecar has saved the errant transactions of a server as SQL.
+type RecordSaved struct {
+	Cluster string          `json:"cluster"`
+	Rescued model.SavedFile `json:"rescued"` // zero At: the time of the command
 	// BeforeCrash are the transactions that may all have been waiting for a replica when the server
 	// crashed.
 	BeforeCrash gtid.Set `json:"before_crash,omitzero"`
 }
 
-// ExpireRescues records that servers no longer have the transactions in some files.
-type ExpireRescues struct {
+// ExpireSaved records that servers no longer have the transactions in some files.
+type ExpireSaved struct {
 	Cluster string   `json:"cluster"`
 	Files   []string `json:"files"`
 }

@@ -59,11 +59,11 @@ func (p *randomLog) command(index uint64) (cmd Command, repeated int) {
 				Downtime: model.Downtime{Server: mostly(p, a, p.addr), Until: epochZero.Add(time.Minute)}}
 		},
 		func() any {
-			return &Rescue{Cluster: p.cluster(),
-				Rescued: model.Rescued{Server: p.addr(), Set: gtid.MustParse("0-1-5"), Node: "n1", File: "/f"}}
+			return &RecordSaved{Cluster: p.cluster(),
+				Rescued: model.SavedFile{Server: p.addr(), Set: gtid.MustParse("0-1-5"), Node: "n1", File: "/f"}}
 		},
 		func() any { return &EndDowntime{Cluster: p.cluster(), Server: mostly(p, a, p.addr)} },
-		func() any { return &ExpireRescues{Cluster: p.cluster(), Files: []string{"/f"}} },
+		func() any { return &ExpireSaved{Cluster: p.cluster(), Files: []string{"/f"}} },
 		p.clone,
 		func() any {
 			action := model.MoveAction(p.pick("stop", "start", "detach"))

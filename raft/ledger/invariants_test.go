@@ -44,7 +44,7 @@ func TestInvariants(t *testing.T) {
 func missing(executed map[string]int) (never []string) {
 	command := reflect.TypeFor[Command]()
 	for f := range command.Fields() {
-		// An upgrade needs a second format, see TestUpgrade. fleet_test.go and rescue_test.go have the
+		// An upgrade needs a second format, see TestUpgrade. fleet_test.go and saved_test.go have the
 		// others.
 		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 &&
 			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword",

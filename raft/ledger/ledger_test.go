@@ -115,10 +115,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Conclude = op
 	case *Acknowledge:
 		cmd.Acknowledge = op
-	case *ExpireRescues:
-		cmd.ExpireRescues = op
-	case *Rescue:
-		cmd.Rescue = op
+	case *ExpireSaved:
+		cmd.ExpireSaved = op
+	case *RecordSaved:
+		cmd.RecordSaved = op
 	case *SetDowntime:
 		cmd.SetDowntime = op
 	case *Decline:

@@ -41,7 +41,7 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 		r.Manual, r.Undo = state, r.Undo.Without(model.StoppedInRecovery)
 		if m.Action == model.MoveRelocate {
 			r.Source = ""
-		} else if !state.IsHold() {
+		} else if !state.IsSuspended() {
 			r.Manual = model.ManualState{}
 		}
 	})
@@ -59,7 +59,7 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 // restartAfter asks the repairs to start a replica whose move was interrupted, unless an earlier
 // move has stopped it on purpose.
 func (c *Cluster) restartAfter(m model.Move) {
-	if c.Records.Of(m.Server).Manual.IsHold() && m.Action != model.MoveStart {
+	if c.Records.Of(m.Server).Manual.IsSuspended() && m.Action != model.MoveStart {
 		return
 	}
 	c.Records = c.Records.With(m.Server, func(r *model.Record) { r.Manual = model.ManualState{Action: model.MoveStart} })

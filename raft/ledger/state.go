@@ -17,7 +17,7 @@ const (
 	KeptRecoveries = 100 // ended recoveries of a cluster
 	KeptSteps      = 256 // step results of a recovery
 	KeptHooks      = 32  // hook results of a recovery
-	KeptRescues    = 50  // saved transactions of a cluster
+	KeptSaved      = 50  // saved transactions of a cluster
 	KeptOperations = 20  // ended long operations of a cluster
 	KeptCommands   = 512 // results of commands, to recognise repeated commands
 )
@@ -75,9 +75,9 @@ type Cluster struct {
 	// Shutdown is the shutdown of the writer; nil: none.
 	Shutdown *model.Shutdown `json:"shutdown,omitzero" since:"3"`
 	// Recoveries are the ended ones, the newest last; at most [KeptRecoveries].
-	Recoveries []model.Recovery `json:"recoveries,omitempty"`
-	Downtimes  []model.Downtime `json:"downtimes,omitempty"` // sorted by server
-	Rescued    []model.Rescued  `json:"rescued,omitempty"`   // newest last; at most [KeptRescues]
+	Recoveries []model.Recovery  `json:"recoveries,omitempty"`
+	Downtimes  []model.Downtime  `json:"downtimes,omitempty"` // sorted by server
+	Rescued    []model.SavedFile `json:"rescued,omitempty"`   // newest last; at most [KeptSaved]
 	// Records has one record for each server.
 	Records model.Records `json:"records,omitempty"`
 	// PasswordDigest identifies the replication account.

@@ -18,6 +18,7 @@ import (
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
+	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/discovery"
 	"github.com/remora-ha/remora/sidecar/leader/heartbeat"
 	"github.com/remora-ha/remora/sidecar/leader/history"
@@ -25,7 +26,6 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader/recovery"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
-	"github.com/remora-ha/remora/sidecar/rescue"
 )
 
 const (
@@ -96,7 +96,7 @@ type Controller struct {
 	names      *proxyNames
 	tables     *tableNames
 	operations *operations
-	rescue     *rescue.Steps
+	errant     *errant.Steps
 	site       *site
 	queries    *discovery.Queries
 }

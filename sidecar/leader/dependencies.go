@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/discovery"
 	"github.com/remora-ha/remora/sidecar/leader/heartbeat"
@@ -16,7 +17,6 @@ import (
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/leader/survey"
 	"github.com/remora-ha/remora/sidecar/preflight"
-	"github.com/remora-ha/remora/sidecar/rescue"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
@@ -60,7 +60,7 @@ type Adapters struct {
 	Servers     runner.Servers
 	Tester      Tester                // nil: no tests
 	Heartbeater heartbeat.Heartbeater // nil: nothing is measured
-	Rescuer     rescue.Servers        // nil: binary logs cannot be read
+	Reverter    errant.Servers        // nil: binary logs cannot be read
 	Locator     runner.Locator        // nil if all servers have GTIDs
 	Examiner    Examiner              // nil: servers cannot be examined
 	Provisioner Provisioner           // nil: no server can be added
@@ -205,12 +205,12 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		Raft: deps.Ports.Consensus, Commands: deps.Ports.Commands, Servers: ctl.adapters.Servers,
 		Refresher: ctl.refresher, ForgetDropped: ctl.forgetData, Provisioner: ctl.adapters.Provisioner,
 		NoteCopy: ctl.operations.noteCopy}
-	ctl.rescue = &rescue.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
-		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Rescuer}
+	ctl.errant = &errant.Steps{Cluster: cluster, Config: deps.Config, Log: deps.Log, Version: deps.Version,
+		Proposer: t.Proposer, Ledger: deps.Ports.Consensus, Servers: ctl.adapters.Reverter}
 	ctl.executor = &runner.Executor{Cluster: cluster, Config: deps.Config, Log: deps.Log, Observer: deps.Observer,
 		Proposer: t.Proposer, Observes: ctl.observes, Raft: deps.Ports.Consensus, Servers: ctl.adapters.Servers,
 		Locator: ctl.adapters.Locator,
-		LeaderSteps: map[model.StepKind]runner.LeaderStep{model.SaveErrant: ctl.rescue.Save, model.Discard: ctl.rescue.Revert,
+		LeaderSteps: map[model.StepKind]runner.LeaderStep{model.SaveErrant: ctl.errant.Save, model.Revert: ctl.errant.Revert,
 			model.Clone: cloner.Clone}}
 	ctl.sessions = &runner.Sessions{Servers: ctl.adapters.Servers, Log: deps.Log, Began: time.Now(), Background: ctl.background,
 		Read: ctl.executor.Read}

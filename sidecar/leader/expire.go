@@ -29,9 +29,9 @@ func (t *Term) expire(ctx context.Context) {
 	}
 }
 
-// expireRescues commits which saved transactions their servers no longer have.
-func (ctl *Controller) expireRescues(ctx context.Context, c *assess.Cluster) bool {
-	files := c.ObsoleteRescues()
+// expireSaved commits which saved transactions their servers no longer have.
+func (ctl *Controller) expireSaved(ctx context.Context, c *assess.Cluster) bool {
+	files := c.ObsoleteSaved()
 	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
-		ledger.Command{ExpireRescues: &ledger.ExpireRescues{Cluster: ctl.cluster, Files: files}})
+		ledger.Command{ExpireSaved: &ledger.ExpireSaved{Cluster: ctl.cluster, Files: files}})
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/history"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
 	"github.com/remora-ha/remora/sidecar/preflight"
-	"github.com/remora-ha/remora/sidecar/rescue"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
@@ -64,10 +64,10 @@ type nodePorts struct {
 	Ports
 	Provisioner Provisioner
 	// These are by cluster.
-	Servers  map[string]runner.Servers
-	Testers  map[string]Tester
-	Rescuers map[string]rescue.Servers
-	Prober   func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
+	Servers   map[string]runner.Servers
+	Testers   map[string]Tester
+	Reverters map[string]errant.Servers
+	Prober    func(cluster string, addr topology.Addr, onBreak func()) monitor.Prober
 }
 
 type withSpecs struct{ Consensus }
@@ -79,7 +79,7 @@ func (n *node) build() {
 	n.follow(&n.cfg)
 	n.ports.Adapters = func(cluster string) Adapters {
 		return Adapters{Servers: n.ports.Servers[cluster], Tester: n.ports.Testers[cluster],
-			Rescuer: n.ports.Rescuers[cluster], Provisioner: n.ports.Provisioner, Tables: &n.tables}
+			Reverter: n.ports.Reverters[cluster], Provisioner: n.ports.Provisioner, Tables: &n.tables}
 	}
 	n.observer = monitor.New(&n.cfg, withSpecs{n.ports.Consensus}, n.ports.Prober, nil, &n.agreed, n.log)
 	n.tests = preflight.New(preflight.Dependencies{
@@ -165,8 +165,8 @@ func (silentColleague) PinnedSessions(context.Context) ([]diagnostics.PinnedSess
 
 func (silentColleague) PrepareProxy(context.Context, peer.PrepareRequest) error { return nil }
 
-func (silentColleague) DrainProxy(context.Context, peer.DrainRequest) (peer.DrainReply, error) {
-	return peer.DrainReply{}, nil
+func (silentColleague) AttemptPause(context.Context, peer.AttemptRequest) (peer.AttemptReply, error) {
+	return peer.AttemptReply{}, nil
 }
 
 // fixture is node n1 with fakes for everything outside of it.

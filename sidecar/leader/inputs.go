@@ -20,7 +20,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	c = ctl.WithHeartbeats(c)
 	ctl.memory.Remember(&c, time.Now())
 	c.Attempts = ctl.runner.Attempts.During(c.Intent)
-	c.Reverts = ctl.rescue.Running()
+	c.Reverts = ctl.errant.Running()
 	c.Preparation, c.TableNames = ctl.catchUp.current(), ctl.tables.last()
 	if failed := ctl.failedChecks.Load(); failed != nil && c.AwaitsChecks {
 		c.FailedChecks = *failed

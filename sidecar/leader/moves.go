@@ -51,7 +51,7 @@ func (ctl *Controller) endManualStates(ctx context.Context, c *assess.Cluster) b
 	since := map[topology.Addr]time.Time{}
 	for _, a := range moves.EndedStates(c) {
 		since[a] = cmp.Or(ctl.replicatesSince[a], time.Now())
-		if !c.Record(a).Manual.IsHold() || time.Since(since[a]) > c.Policy.Detection.MaxAge.D() {
+		if !c.Record(a).Manual.IsSuspended() || time.Since(since[a]) > c.Policy.Detection.MaxAge.D() {
 			list = append(list, a)
 		}
 	}

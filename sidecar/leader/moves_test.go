@@ -30,7 +30,7 @@ func TestAStopEndsOnlyIfTheReplicaKeepsReplicating(t *testing.T) {
 				s.mu.Unlock()
 				fake.AdvanceTime(replicatesFor)
 			}
-			if manual := s.main().Records.Of(fake.B).Manual; manual.IsHold() != wantHold {
+			if manual := s.main().Records.Of(fake.B).Manual; manual.IsSuspended() != wantHold {
 				t.Errorf("after %s of replication, the ledger has %v", replicatesFor, manual)
 			}
 		})

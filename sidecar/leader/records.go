@@ -39,7 +39,7 @@ func (ctl *Controller) recordShutdown(ctx context.Context, c *assess.Cluster) bo
 // recordFacts returns whether the cycle must start again, because the ledger has a new fact.
 func (ctl *Controller) recordFacts(ctx context.Context, c *assess.Cluster) bool {
 	return ctl.updateRecords(ctx, c) || ctl.correctLosses(ctx, c) || ctl.noteFirstCommit(ctx, c) ||
-		ctl.expireRescues(ctx, c)
+		ctl.expireSaved(ctx, c)
 }
 
 // updateRecords commits the changed records. It returns true if a taint has changed, because the

@@ -107,10 +107,10 @@ func (ctl *Controller) previewRejoin(ctx context.Context, op model.Operation, st
 	}
 	op.Plan = steps
 	for _, step := range steps {
-		if step.Kind != model.Discard || ctl.adapters.Rescuer == nil {
+		if step.Kind != model.Revert || ctl.adapters.Reverter == nil {
 			continue
 		}
-		found, err := ctl.rescue.TryRevert(ctx, step)
+		found, err := ctl.errant.TryRevert(ctx, step)
 		if err != nil {
 			return op, api.Refusef("%s: %s cannot be rejoined: %v", ctl.cluster, step.Target, err)
 		}

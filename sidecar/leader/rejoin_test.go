@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
-	"github.com/remora-ha/remora/sidecar/rescue"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
@@ -31,7 +31,7 @@ import (
 	"github.com/remora-ha/remora/test/fake"
 )
 
-// SaveTransactions and Discard make the stage a Rescuer.
+// SaveTransactions and Revert make the stage a Reverter.
 func (s *stage) SaveTransactions(_ context.Context, a topology.Addr, want gtid.Set, to mysql.Files) (mysql.Saved, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +48,7 @@ func (s *stage) SaveTransactions(_ context.Context, a topology.Addr, want gtid.S
 	return saved, err
 }
 
-func (s *stage) Discard(_ context.Context, r mysql.Revert) (mysql.Discarded, error) {
+func (s *stage) Revert(_ context.Context, r mysql.RevertRequest) (mysql.RevertResult, error) {
 	a, extra, dry := r.Server, r.Set, r.IsDry
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +62,7 @@ func (s *stage) Discard(_ context.Context, r mysql.Revert) (mysql.Discarded, err
 		}
 		delete(s.has, a)
 	}
-	return mysql.Discarded{Transactions: 5, Rows: 6}, nil
+	return mysql.RevertResult{Transactions: 5, Rows: 6}, nil
 }
 
 // diverged returns a stage on which b has no source and five transactions of its own.
@@ -70,7 +70,7 @@ func diverged(t *testing.T, change func(*policy.Policy)) *stage {
 	t.Helper()
 	s := newStage(t, policy.Hooks{})
 	s.has, s.source = map[topology.Addr]string{fake.B: "0-1-105"}, map[topology.Addr]topology.Addr{}
-	s.ports.Rescuers = map[string]rescue.Servers{"main": s}
+	s.ports.Reverters = map[string]errant.Servers{"main": s}
 	s.cfg.DataDir = t.TempDir()
 	c := s.cfg.Clusters["main"]
 	change(&c.Policy)
@@ -157,7 +157,7 @@ func TestARejoinByDiscard(t *testing.T) {
 		// The transactions are saved again just before they are destroyed.
 		s.want("acts", s.done(), "read 0-1-(101..105) of b:3306", "read 0-1-(101..105) of b:3306",
 			"discard 0-1-(101..105)", "repoint b:3306 to a:3306")
-		if files, err := os.ReadDir(filepath.Join(s.cfg.DataDir, rescue.Dir)); len(files) != 2 {
+		if files, err := os.ReadDir(filepath.Join(s.cfg.DataDir, errant.Dir)); len(files) != 2 {
 			t.Errorf("the same transactions are in %d files: %v", len(files), err)
 		}
 		fake.AdvanceTime(time.Second)
@@ -192,7 +192,7 @@ func TestTheRevertOfAnOperatorRunsInTheRunner(t *testing.T) {
 		if _, err := d.BeginOperation(context.Background(), rejoin(true, false, false)); err != nil {
 			t.Error(err)
 		}
-		if tasks := <-running; len(tasks) != 1 || tasks[0].Step.Kind != model.Discard || tasks[0].IsShortRepair() {
+		if tasks := <-running; len(tasks) != 1 || tasks[0].Step.Kind != model.Revert || tasks[0].IsShortRepair() {
 			t.Errorf("the runner has %+v", tasks)
 		}
 	})
@@ -491,7 +491,7 @@ func TestARejoinIsCheckedAgainBeforeItChangesData(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := diverged(t, func(p *policy.Policy) { p.Repair.SaveErrant = false })
-			s.ports.Rescuers["main"] = slowRescuer{s, meanwhile}
+			s.ports.Reverters["main"] = slowRescuer{s, meanwhile}
 			ctl, _ := s.lead(1)
 			_, err := ctl.BeginOperation(t.Context(), rejoin(true, false, false))
 			if err == nil || len(s.done()) != 1 {

@@ -21,7 +21,7 @@ type refusingServers struct {
 	refusal error
 }
 
-func (s *refusingServers) Hold(context.Context, topology.Addr, time.Time) error { return s.refusal }
+func (s *refusingServers) Lock(context.Context, topology.Addr, time.Time) error { return s.refusal }
 
 func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestReadingsCountOnlyAfterTheTakeoverOfTheirServer(t *testing.T) {
 			t.Error("after a failure, the recovery must continue without relying on that server")
 		}
 		servers.refusal = nil
-		<-time.After(runner.HoldAgain)
+		<-time.After(runner.LockAgain)
 		if !isCurrent(0) || s.MayRunOldBatch(fake.A) || readings != 1 {
 			t.Errorf("the second attempt: %+v, %d readings", s.At(fake.A), readings)
 		}

@@ -53,7 +53,7 @@ type stage struct {
 	env      map[string][]string                             // environment of each command line
 	reply    func(line string) (hooks.Result, time.Duration) // result and duration of a command
 
-	hasDuringReset string // the transactions of a server in the middle of Discard
+	hasDuringReset string // the transactions of a server in the middle of Revert
 }
 
 // newStage creates a stage with hooks. Call it inside a synctest bubble.
@@ -166,7 +166,7 @@ func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return
 
 func (*stage) Close() {}
 
-func (s *stage) Hold(ctx context.Context, _ topology.Addr, _ time.Time) error {
+func (s *stage) Lock(ctx context.Context, _ topology.Addr, _ time.Time) error {
 	if s.hasInRecovery != nil { // two readings at the same time count as one
 		async.Sleep(ctx, time.Millisecond)
 	}

@@ -26,9 +26,9 @@ type holdRequest struct {
 
 // holdRequests passes requests to the reconcilers. The zero value is ready for use.
 type holdRequests struct {
-	changed async.Signals
-	pending sync.Map // of *holdRequest, by cluster
-	drains  sync.Map // the same for the last attempt of a switchover
+	changed  async.Signals
+	pending  sync.Map // of *holdRequest, by cluster
+	attempts sync.Map // the same for the last attempt of a switchover
 }
 
 func (h *holdRequests) take(cluster string) *holdRequest {

@@ -40,22 +40,22 @@ func (s *Handlers) PrepareProxy(ctx context.Context, r peer.PrepareRequest) erro
 	return s.Local.Prepare(ctx, r.Cluster, r.KeepsInserts)
 }
 
-// DrainProxy makes one attempt to pause writes in this node's proxy.
-func (s *Handlers) DrainProxy(ctx context.Context, r peer.DrainRequest) (reply peer.DrainReply, err error) {
+// AttemptPause makes one attempt to pause writes in this node's proxy.
+func (s *Handlers) AttemptPause(ctx context.Context, r peer.AttemptRequest) (reply peer.AttemptReply, err error) {
 	switch _, known := s.Specs().Clusters[r.Cluster]; {
 	case !known:
 		return reply, fmt.Errorf("%w: cluster %.100q does not exist", api.ErrBadInput, r.Cluster)
 	case s.Ports.Proxy == nil:
 		return reply, nil
 	case r.HasFailed:
-		s.Local.EndDrain(r.Cluster)
+		s.Local.EndAttempt(r.Cluster)
 		return reply, nil
 	case r.Hold.For <= 0:
 		reply.NeedsAttempts, err = s.Local.MayNeedAttempts(ctx, r.Cluster)
 		return reply, err
 	}
-	unfinished, isHeld, err := s.Local.Drain(ctx, r.Cluster, r.Hold.Epoch, min(r.Hold.For.D(), model.MaxHold))
-	return peer.DrainReply{WasSkipped: !isHeld, Unfinished: unfinished}, err
+	unfinished, isHeld, err := s.Local.AttemptPause(ctx, r.Cluster, r.Hold.Epoch, min(r.Hold.For.D(), model.MaxHold))
+	return peer.AttemptReply{WasSkipped: !isHeld, Unfinished: unfinished}, err
 }
 
 // PinnedSessions returns the sessions of this node's proxy that cannot change servers.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remora-ha/remora/sidecar/rescue"
+	"github.com/remora-ha/remora/sidecar/errant"
 
 	"github.com/remora-ha/remora/api"
 )
@@ -22,7 +22,7 @@ func (s *Handlers) RescuedFiles() []api.RescuedFile {
 	for name, cl := range s.Ports.Consensus.State().Clusters {
 		for _, r := range cl.Rescued {
 			if !r.IsHarmless() {
-				list = append(list, api.RescuedFile{ID: filepath.Base(r.File), Cluster: name, Rescued: r})
+				list = append(list, api.RescuedFile{ID: filepath.Base(r.File), Cluster: name, SavedFile: r})
 			}
 		}
 	}
@@ -41,7 +41,7 @@ func (s *Handlers) OpenRescued(f api.RescuedFile) (content io.ReadCloser, base s
 		}
 		return nil, s.Ports.Fleet.URL(addr), nil
 	}
-	file, err := os.OpenInRoot(filepath.Join(s.Settings.DataDir, rescue.Dir), f.ID)
+	file, err := os.OpenInRoot(filepath.Join(s.Settings.DataDir, errant.Dir), f.ID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, "", fmt.Errorf("%s was %w on %s; the file was moved or deleted", f.File, api.ErrNotFound, f.Node)
@@ -60,6 +60,6 @@ func (s *Handlers) CheckRescued(ctx context.Context, cluster string, content io.
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	list, err := s.Ports.Adapters(cluster).Rescuer.CheckSaved(ctx, primary, content)
+	list, err := s.Ports.Adapters(cluster).Reverter.CheckSaved(ctx, primary, content)
 	return api.RescuedCheck{Primary: primary, Transactions: list}, err
 }

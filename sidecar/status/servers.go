@@ -111,7 +111,7 @@ func describeProperties(is *api.ServerStatus, p *policy.Policy, cl *ledger.Clust
 	if stored.PromotionUntil.After(now) && stored.Promotion == server.Promotion {
 		is.PromotionUntil = stored.PromotionUntil
 	}
-	if m := cl.Records.Of(is.Addr).Manual; m.IsHold() {
+	if m := cl.Records.Of(is.Addr).Manual; m.IsSuspended() {
 		is.Hold = m.Action
 	}
 }

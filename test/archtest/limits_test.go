@@ -73,11 +73,11 @@ var limitsInCode = map[string]limitInCode{
 	"an invitation":               constantIn("cli/site_pair.go", "largestInvitation"),
 	"the settings in such":        constantIn("cli/importer/parse.go", "maxSettings"),
 	"one saved transaction":       constantIn("mysql/binlog/script.go", "transactionLimit"),
-	"one file of saved":           constantIn("sidecar/rescue/space.go", "fileLimit"),
+	"one file of saved":           constantIn("sidecar/errant/space.go", "fileLimit"),
 	"one row in a revert":         constantIn("mysql/binlog/packet.go", "rowsLimit"),
 	"one row in saved":            constantIn("mysql/binlog/script.go", "sqlRowLimit"),
 	"one statement or compressed": constantIn("mysql/binlog/packet.go", "eventLimit"),
-	"all saved transactions":      constantIn("sidecar/rescue/space.go", "dirLimit"),
+	"all saved transactions":      constantIn("sidecar/errant/space.go", "dirLimit"),
 
 	"the text of a query":  constantIn("cli/tables/query.go", "maxQuery"),
 	"the time of a query":  constantIn("cli/tables/query.go", "maxTime"),

@@ -198,7 +198,7 @@ var rules = []rule{
 			"sidecar/lease sidecar/proxy sidecar/reporting sidecar/router"},
 	{pkg: "sidecar/requests",
 		imports: model + "api api/diagnostics api/event doctor httpapi/peer httpapi/server internal/async mysql mysql/session " +
-			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/rescue " +
+			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/errant " +
 			"sidecar/status"},
 	{pkg: "sidecar/member",
 		imports: model + "api internal/async raft/consensus raft/ledger sidecar/config sidecar/external sidecar/greeter " +
@@ -253,7 +253,7 @@ var rules = []rule{
 		tests:   "failover/model/gtid test/fake",
 	},
 	{
-		pkg: "sidecar/rescue",
+		pkg: "sidecar/errant",
 		imports: "failover/model failover/model/gtid failover/model/phrase failover/model/topology internal/atomicfile " +
 			"internal/host mysql raft/consensus raft/ledger sidecar/config",
 	},
@@ -287,7 +287,7 @@ var rules = []rule{
 			"failover/kind failover/standby internal/async internal/sample " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
-			"sidecar/events sidecar/preflight sidecar/rescue sidecar/leader/cloning sidecar/leader/discovery " +
+			"sidecar/events sidecar/preflight sidecar/errant sidecar/leader/cloning sidecar/leader/discovery " +
 			"sidecar/leader/heartbeat sidecar/leader/history sidecar/leader/hookrun sidecar/leader/recovery " +
 			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +

@@ -399,7 +399,7 @@ func (r *run) beginCommand(args []string) *episode {
 }
 
 func isRejoin(a advice.Action) bool {
-	return a.Kind == advice.Discard || a.Kind == advice.Clone || a.Kind == advice.ForceClone
+	return a.Kind == advice.Revert || a.Kind == advice.Clone || a.Kind == advice.ForceClone
 }
 
 // followFindings runs `remora server rejoin` for each reachable replica for which a finding advises

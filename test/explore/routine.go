@@ -87,7 +87,7 @@ func hotRows(ctx context.Context, r *run, _ call) (undo, error) {
 // endsWork are the actions that would end routine work. A replica that a backup has stopped may be
 // started, because that advice says "unless it was stopped on purpose".
 var endsWork = []advice.Kind{advice.KillSession, advice.KillStatement, advice.Failover, advice.Switchover, advice.Clone,
-	advice.ForceClone, advice.Discard, advice.RestartProxy}
+	advice.ForceClone, advice.Revert, advice.RestartProxy}
 
 // expectCalm reads the status several times a second. At its end, it judges these answers.
 func expectCalm(ctx context.Context, r *run, _ call) (undo, error) {

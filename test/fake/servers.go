@@ -22,7 +22,7 @@ func (s SlowServers) Do(ctx context.Context, _ model.Step) error {
 
 func (SlowServers) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
-func (SlowServers) Hold(context.Context, topology.Addr, time.Time) error { return nil }
+func (SlowServers) Lock(context.Context, topology.Addr, time.Time) error { return nil }
 
 func (SlowServers) Release() {}
 

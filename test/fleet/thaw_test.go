@@ -60,7 +60,7 @@ func TestAThawedPrimaryIsKeptOut(t *testing.T) {
 		must(t, err)
 		stop()
 		saved := snapshot(t, ctx, f).Rescued
-		if !slices.ContainsFunc(saved, func(file model.Rescued) bool { return file.Set.Contains(alone) }) {
+		if !slices.ContainsFunc(saved, func(file model.SavedFile) bool { return file.Set.Contains(alone) }) {
 			t.Errorf("%s has rejoined, but %s is not saved: %v", r.From.Name, alone, saved)
 		}
 		nothingLost(t, ctx, f, load)

@@ -151,7 +151,7 @@ func (b *Builder) Watched(since, open time.Duration) *Builder {
 
 // Rescued records that transactions of a server were saved to a file.
 func (b *Builder) Rescued(name, set, note string) *Builder {
-	b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Server: At(name), Set: gtid.MustParse(set), Node: "s1",
+	b.Case.Rescued = append(b.Case.Rescued, model.SavedFile{Server: At(name), Set: gtid.MustParse(set), Node: "s1",
 		File:         "/r/x.sql",
 		Transactions: 5, Changes: 7, Note: note})
 	return b

@@ -138,7 +138,7 @@ func TestTheLedgerHasWhatTheOldProgramHasAnswered(t *testing.T) {
 
 func listOfSaved(c ledger.Cluster) (list []api.RescuedFile) {
 	for _, r := range newestFirst(c.Rescued) {
-		list = append(list, api.RescuedFile{ID: filepath.Base(r.File), Cluster: c.Name, Rescued: r})
+		list = append(list, api.RescuedFile{ID: filepath.Base(r.File), Cluster: c.Name, SavedFile: r})
 	}
 	return list
 }

@@ -29,8 +29,8 @@ func (acts) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return s
 // Release implements sidecar.Servers. The simulated sessions stay, like those of a paused leader.
 func (acts) Release() {}
 
-// Hold implements sidecar.Servers.
-func (a acts) Hold(ctx context.Context, addr topology.Addr, _ time.Time) error {
+// Lock implements sidecar.Servers.
+func (a acts) Lock(ctx context.Context, addr topology.Addr, _ time.Time) error {
 	w, host := a.p.node.w, a.p.node.host
 	w.mu.Lock()
 	s := w.server(addr)

@@ -84,7 +84,7 @@ func classify(err error) topology.CauseKind {
 	return topology.CauseUnknown
 }
 
-// measurements implements leader.Tester, heartbeat.Heartbeater and rescue.Servers.
+// measurements implements leader.Tester, heartbeat.Heartbeater and errant.Servers.
 type measurements struct{ restarter }
 
 // reach sends a request to a server, and returns the server if it can answer.

@@ -318,7 +318,7 @@ func (s *server) resume() {
 	cl := s.w.checks.now
 	primary := s.w.server(cl.Route.Writer)
 	isClosed := primary != nil && primary.readOnly && !primary.followsUpstream()
-	if (!cl.Records.Of(s.addr).Manual.IsHold() && !cl.Records.Of(s.name).Manual.IsHold()) || cl.Intent != nil || !s.up ||
+	if (!cl.Records.Of(s.addr).Manual.IsSuspended() && !cl.Records.Of(s.name).Manual.IsSuspended()) || cl.Intent != nil || !s.up ||
 		s == primary || !primary.up || isClosed || !primary.has(s) || (s.ioStop != nil && s.sql) {
 		return
 	}

@@ -119,7 +119,7 @@ func (n *node) start() error {
 	}
 	if m := (measurements{restarter{p}}); n.w.options.IsJudged {
 		ports.Adapters = func(string) leader.Adapters {
-			return leader.Adapters{Servers: servers, Tester: m, Heartbeater: m, Rescuer: m, Tables: m, Upstream: sitePort{p}}
+			return leader.Adapters{Servers: servers, Tester: m, Heartbeater: m, Reverter: m, Tables: m, Upstream: sitePort{p}}
 		}
 	}
 	if n.w.other != nil {

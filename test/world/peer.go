@@ -104,7 +104,7 @@ func (c nodeClient) PrepareProxy(ctx context.Context, r peer.PrepareRequest) err
 	return err
 }
 
-// DrainProxy implements leader.NodeClient.
-func (c nodeClient) DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error) {
-	return call(ctx, c.peer, func(p *process) (peer.DrainReply, error) { return p.sidecar.DrainProxy(ctx, r) })
+// AttemptPause implements leader.NodeClient.
+func (c nodeClient) AttemptPause(ctx context.Context, r peer.AttemptRequest) (peer.AttemptReply, error) {
+	return call(ctx, c.peer, func(p *process) (peer.AttemptReply, error) { return p.sidecar.AttemptPause(ctx, r) })
 }

@@ -74,7 +74,7 @@ func (s *server) beforeCrash(want gtid.Set) (set gtid.Set) {
 // checkRevert checks invariant 18: without an operator, Remora reverts no transaction that has
 // succeeded. The caller holds the mutex.
 func (s *server) checkRevert(extra gtid.Set) {
-	if s.w.hasDiscarded || s.w.options.Site != "" { // after a takeover, an operator has accepted the loss
+	if s.w.hasReverted || s.w.options.Site != "" { // after a takeover, an operator has accepted the loss
 		return
 	}
 	for _, t := range s.log {

@@ -24,8 +24,8 @@ const (
 // revertPause lies between the phases, so that faults can happen there.
 const revertPause = 50 * time.Millisecond
 
-// Discard has the phases and the announcements of [mysql.Servers.Discard].
-func (m measurements) Discard(ctx context.Context, r mysql.Revert) (mysql.Discarded, error) {
+// Revert has the phases and the announcements of [mysql.Servers.Revert].
+func (m measurements) Revert(ctx context.Context, r mysql.RevertRequest) (mysql.RevertResult, error) {
 	var proved model.ProvedRevert
 	var refusal error
 	err := m.query(ctx, r.Server, func(s *server) {
@@ -34,7 +34,7 @@ func (m measurements) Discard(ctx context.Context, r mysql.Revert) (mysql.Discar
 		}
 	})
 	if err = errors.Join(err, refusal); err != nil || r.IsDry {
-		return mysql.Discarded{}, err
+		return mysql.RevertResult{}, err
 	}
 	ended := proved
 	ended.HasEnded = true
@@ -53,14 +53,14 @@ func (m measurements) Discard(ctx context.Context, r mysql.Revert) (mysql.Discar
 		func() error { return r.Announce(model.Change{Revert: &ended}) },
 	} {
 		if err := next(); err != nil {
-			return mysql.Discarded{}, err
+			return mysql.RevertResult{}, err
 		}
 	}
-	return mysql.Discarded{}, nil
+	return mysql.RevertResult{}, nil
 }
 
 // revertRows begins a revert, or continues one. The caller holds the mutex.
-func (s *server) revertRows(r mysql.Revert) (model.ProvedRevert, error) {
+func (s *server) revertRows(r mysql.RevertRequest) (model.ProvedRevert, error) {
 	hasSome := slices.ContainsFunc(s.log, func(t *txn) bool { return r.Set.Contains(s.idOf(t)) })
 	switch {
 	case !s.readOnly:

@@ -65,14 +65,14 @@ var sabotages = []sabotage{
 		prefix("failover/model/guarantee.go", "if SABOTAGED {\nreturn len(w) > 0\n}\n", "return w.Has(RuleTooFewReplicas"),
 	}},
 	{"return: revert without a look at the server", "invariant 18", 1, []edit{
-		always("raft/ledger/rescue.go", "record.Unconfirmed.Union(beforeCrash).Contains(x.Data)"),
+		always("raft/ledger/saved.go", "record.Unconfirmed.Union(beforeCrash).Contains(x.Data)"),
 	}},
 	{"return: revert without a guarantee", "invariant 18", 1, []edit{
-		never("raft/ledger/rescue.go", "!failover.ProvesUnacknowledged(x.Data)"),
+		never("raft/ledger/saved.go", "!failover.ProvesUnacknowledged(x.Data)"),
 	}},
 	{"return: clone before the transactions are saved", "invariant 18", 36, []edit{
 		never("failover/guard/destroys.go", "!wasAllowed && !k.IsSaved(k.step.Target, extra)"),
-		always("failover/replication/repair/rescue.go", "!c.Policy.Repair.SaveErrant || set.Empty()"),
+		always("failover/replication/repair/save.go", "!c.Policy.Repair.SaveErrant || set.Empty()"),
 	}},
 	{"second: delete logs that the survivor needs", "invariant 19", 1, []edit{
 		never("failover/assess/divergence_returned.go", "o.Received.Contains(kept) != Yes"),

@@ -444,7 +444,7 @@ var commands = map[advice.Kind]func(ctx context.Context, p *process, a advice.Ac
 		return err
 	},
 	advice.Rejoin:     rejoin,
-	advice.Discard:    rejoin,
+	advice.Revert:     rejoin,
 	advice.Clone:      rejoin,
 	advice.ForceClone: rejoin,
 }
@@ -459,10 +459,10 @@ func setWritable(ctx context.Context, p *process, a advice.Action, _ string) err
 }
 
 func rejoin(ctx context.Context, p *process, a advice.Action, _ string) error {
-	r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
+	r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Revert,
 		Clone: a.Kind == advice.Clone || a.Kind == advice.ForceClone, AllowDataLoss: a.Kind == advice.ForceClone}
 	p.node.w.mu.Lock()
-	p.node.w.hasDiscarded = p.node.w.hasDiscarded || r.Discard || r.Clone
+	p.node.w.hasReverted = p.node.w.hasReverted || r.Discard || r.Clone
 	p.node.w.mu.Unlock()
 	_, err := p.sidecar.BeginOperation(ctx, Cluster, api.OperationRequest{ID: rand.Text(), Order: r.Order(), Wait: true})
 	return err

@@ -107,17 +107,17 @@ type World struct {
 
 // shared is what two sites have in common.
 type shared struct {
-	running      sync.WaitGroup
-	mu           sync.Mutex // guards servers, proxies, and the fields that follow here and in [World]
-	history      *history
-	trace        []string
-	failures     []string
-	vouchers     map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
-	opened       bool                           // an operator chose to lose what the routed primary lacked
-	confirmed    []string                       // the rules that an operator has waived
-	hasDiscarded bool                           // an operator has asked for a revert
-	hasIgnored   bool                           // an operator has set `ignore: true` to accept a loss
-	isTakenOver  bool                           // an operator has ordered a takeover
+	running     sync.WaitGroup
+	mu          sync.Mutex // guards servers, proxies, and the fields that follow here and in [World]
+	history     *history
+	trace       []string
+	failures    []string
+	vouchers    map[int]map[topology.Addr]bool // who acknowledged a client's write and has not lost its disk since
+	opened      bool                           // an operator chose to lose what the routed primary lacked
+	confirmed   []string                       // the rules that an operator has waived
+	hasReverted bool                           // an operator has asked for a revert
+	hasIgnored  bool                           // an operator has set `ignore: true` to accept a loss
+	isTakenOver bool                           // an operator has ordered a takeover
 }
 
 // nodeNames are the machines.

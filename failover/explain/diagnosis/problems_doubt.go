@@ -24,7 +24,7 @@ var doubtProblems = []Problem{
 
 func endDoubt(c *assess.Cluster, h hit) (list []advice.Action) {
 	s := c.Server(h.server)
-	if s.IsDetachedByHand() && s.Record.Manual.IsHold() {
+	if s.IsDetachedByHand() && s.Record.Manual.IsSuspended() {
 		return []advice.Action{advice.AttachReplica.On(s.Addr)}
 	}
 	if s != c.Primary {

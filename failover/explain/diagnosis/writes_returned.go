@@ -45,7 +45,7 @@ func describePreparation(c *assess.Cluster, s *assess.Server) string {
 		case step.Kind == model.SaveErrant:
 			return fmt.Sprintf("Remora is saving the extra transactions of the old primary %s, to check whether it may "+
 				"revert them.", s.Addr)
-		case step.Kind == model.Discard:
+		case step.Kind == model.Revert:
 			return fmt.Sprintf("Remora is reverting the extra transactions of the old primary %s.", s.Addr)
 		}
 	}
@@ -87,7 +87,7 @@ func describeKeptTransactions(c *assess.Cluster, no model.Refusal) (words string
 		why := repair.DescribeSavedTransactions(c, s, extra)
 		if needed := c.WhyLogsAreNeeded(s); needed != nil {
 			why = needed.String()
-		} else if t := c.LastTry(model.Step{Kind: model.Discard, Target: s.Addr}); t.Failed() {
+		} else if t := c.LastTry(model.Step{Kind: model.Revert, Target: s.Addr}); t.Failed() {
 			why = "the last attempt failed: " + t.Error
 		}
 		words += " " + phrase.Sentence(fmt.Sprintf("Remora has not reverted the extra transactions of %s: %s", s.Addr, why))
@@ -106,7 +106,7 @@ func followerActions(c *assess.Cluster, no model.Refusal) (list []advice.Action)
 			list = append(list, advice.SetReadOnly.On(s.Addr).Running("SET GLOBAL read_only=1").
 				Saying("do this unless you have promoted it manually"))
 		case !c.ExtraOf(s).Empty():
-			list = append(list, advice.Discard.On(s.Addr))
+			list = append(list, advice.Revert.On(s.Addr))
 		case c.Policy.Rejoin == policy.RejoinManual && c.IsComparable(s) && c.ActiveRejoin(s.Addr) == nil:
 			list = append(list, advice.Rejoin.On(s.Addr))
 		}

@@ -62,7 +62,7 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 // without an error can also have been stopped by Remora, or never have been started.
 func isStoppedByPerson(s *assess.Server) bool {
 	src, _ := s.StoppedChannel()
-	return src != nil && s.Record.Held.Any()
+	return src != nil && s.Record.StoppedByPerson.Any()
 }
 
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or
@@ -83,7 +83,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		switch src, stops := s.StoppedChannel(); {
 		case !s.Fresh():
 			away, starts = append(away, s.Addr), append(starts, restoreServer(c, s))
-		case s.IsDetachedByHand() && s.Record.Manual.IsHold():
+		case s.IsDetachedByHand() && s.Record.Manual.IsSuspended():
 			causes = append(causes, fmt.Sprintf("A person has removed the replication source of %s.", s.Addr))
 			actions = append(actions, advice.AttachReplica.On(s.Addr))
 		case len(stops) == 0 && c.LeftBehind(s.Addr, c.SourceOf(s.Addr)):

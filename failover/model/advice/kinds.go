@@ -17,7 +17,7 @@ const (
 	AttachReplica   Kind = "attach_replica"
 	ConfirmData     Kind = "confirm_data"
 	Rejoin          Kind = "rejoin"
-	Discard         Kind = "discard"
+	Revert          Kind = "discard"
 	Clone           Kind = "clone"
 	ForceClone      Kind = "force_clone"
 	Resume          Kind = "resume"
@@ -130,7 +130,7 @@ var kinds = []Info{
 			"server. If nothing is missing, confirm that.",
 		Command: "remora server confirm-data CLUSTER SERVER"},
 	{Kind: Rejoin, Text: "Make SERVER a replica again. It keeps its data.", Command: "remora server rejoin CLUSTER SERVER"},
-	{Kind: Discard, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
+	{Kind: Revert, Cost: ReplacesData, Page: afterFailover + "#a-diverged-server",
 		Text:    "Revert the extra transactions on SERVER. Remora saves them first.",
 		Command: "remora server rejoin CLUSTER SERVER --discard"},
 	{Kind: Clone, Cost: ReplacesData, Text: "Replace all data on SERVER with a copy.",

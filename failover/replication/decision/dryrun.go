@@ -27,8 +27,8 @@ func DryRun(c *assess.Cluster, a advice.Action) (no *model.Refusal) {
 		if why := c.WhyDoubtRemains(a.Server()); why != nil {
 			no = &model.Refusal{Rule: model.RuleDoubted, Subject: a.Server(), Message: why.String()}
 		}
-	case advice.Rejoin, advice.Discard, advice.Clone, advice.ForceClone:
-		r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Discard,
+	case advice.Rejoin, advice.Revert, advice.Clone, advice.ForceClone:
+		r := model.RejoinRequest{Server: a.Server(), Discard: a.Kind == advice.Revert,
 			Clone: a.Kind == advice.Clone || a.Kind == advice.ForceClone, AllowDataLoss: a.Kind == advice.ForceClone}
 		_, no = repair.PlanRejoin(c, r)
 		if no == nil {

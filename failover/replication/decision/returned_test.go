@@ -36,13 +36,13 @@ func secondFault(onA string) *scene.Builder {
 
 func withWaitingCommits() *scene.Builder { return secondFault("0-1-105").Kill("b") }
 
-func savedAs(b *scene.Builder, change func(*model.Rescued)) *scene.Builder {
+func savedAs(b *scene.Builder, change func(*model.SavedFile)) *scene.Builder {
 	change(&b.Rescued("a", waitingCommits, "").Case.Rescued[0])
 	return b
 }
 
 func proved(b *scene.Builder) *scene.Builder {
-	return savedAs(b, func(r *model.Rescued) { r.IsUnacknowledged = true })
+	return savedAs(b, func(r *model.SavedFile) { r.IsUnacknowledged = true })
 }
 
 func manualRejoin(p *policy.Policy) { p.Rejoin = policy.RejoinManual }
@@ -58,14 +58,14 @@ func TestAnOldPrimaryIsPreparedWhileItsSuccessorIsDead(t *testing.T) {
 		"proved":  {proved(withWaitingCommits()), revertOnA, "Remora is reverting", advice.Wait},
 		"the primary hangs": {proved(secondFault("0-1-105").Freeze("b", time.Minute)), revertOnA, "Remora is reverting",
 			advice.Wait},
-		"only heartbeats": {savedAs(withWaitingCommits(), func(r *model.Rescued) { r.Transactions, r.Heartbeats = 0, 5 }),
+		"only heartbeats": {savedAs(withWaitingCommits(), func(r *model.SavedFile) { r.Transactions, r.Heartbeats = 0, 5 }),
 			revertOnA, "Remora is reverting", advice.Wait},
 		"it has only hung": {withWaitingCommits().Change("a", opened), "set a:3306 read-only", "Remora is making", advice.Wait},
 		"a person has opened it": {withWaitingCommits().Change("a", opened).Change("a", func(st *topology.State) { st.Boot = "2" }),
 			"", "a:3306 is running, but cannot follow, because it is not fully read-only", advice.SetReadOnly},
-		"without a proof": {savedAs(withWaitingCommits(), func(*model.Rescued) {}), "",
-			"a:3306 is running, but cannot follow, because it has 5 transactions that b:3306 lacks", advice.Discard},
-		"rejoin: manual": {proved(withWaitingCommits()).Policy(manualRejoin), "", "a:3306 is running", advice.Discard},
+		"without a proof": {savedAs(withWaitingCommits(), func(*model.SavedFile) {}), "",
+			"a:3306 is running, but cannot follow, because it has 5 transactions that b:3306 lacks", advice.Revert},
+		"rejoin: manual": {proved(withWaitingCommits()).Policy(manualRejoin), "", "a:3306 is running", advice.Revert},
 		"rejoin: manual, nothing extra": {secondFault("0-1-100").Kill("b").Policy(manualRejoin), "", "`rejoin: manual`",
 			advice.Rejoin},
 		"the survivor lacks what it keeps": {proved(withWaitingCommits()).Change("c", scene.Executed("0-1-99")), "",
@@ -142,7 +142,7 @@ func TestTheFirstReturnIsRecordedWithoutAPrimary(t *testing.T) {
 	if list := withWaitingCommits().Assessed().Comparisons(); len(list) > 0 {
 		t.Errorf("compared before the transactions were saved: %+v", list)
 	}
-	b := savedAs(withWaitingCommits(), func(r *model.Rescued) { r.At = scene.Noon })
+	b := savedAs(withWaitingCommits(), func(r *model.SavedFile) { r.At = scene.Noon })
 	if list := b.Assessed().Comparisons(); len(list) != 1 || list[0].Extra.String() != waitingCommits {
 		t.Errorf("the comparisons are %+v", list)
 	}
@@ -159,9 +159,9 @@ func TestARejoinCommandWithoutAPrimary(t *testing.T) {
 		steps      []model.StepKind
 		refusedFor string
 	}{
-		"--discard": {withWaitingCommits(), discard, []model.StepKind{model.SaveErrant, model.Discard}, ""},
+		"--discard": {withWaitingCommits(), discard, []model.StepKind{model.SaveErrant, model.Revert}, ""},
 		"the primary was never read": {withWaitingCommits().Forgotten("b"), discard,
-			[]model.StepKind{model.SaveErrant, model.Discard}, ""},
+			[]model.StepKind{model.SaveErrant, model.Revert}, ""},
 		"nothing extra":   {secondFault("0-1-100").Kill("b"), discard, nil, ""},
 		"without options": {withWaitingCommits(), model.RejoinRequest{}, nil, "divergent"},
 		"--clone":         {withWaitingCommits(), model.RejoinRequest{Clone: true}, nil, "primary"},

@@ -178,7 +178,7 @@ func follow(c *assess.Cluster, s *assess.Server, source topology.Addr) ([]model.
 		step.Kind, step.Source = model.StartReplica, src.Addr
 		return []model.Step{step}, nil
 	}
-	if src != nil && c.Server(old).Fresh() && !s.Record.Manual.IsHold() {
+	if src != nil && c.Server(old).Fresh() && !s.Record.Manual.IsSuspended() {
 		step.ReturnsTo = src.Addr
 	}
 	isAbove := c.ReplicatesFrom(s.Addr, source) && !c.ReplicatesFrom(c.PrimaryAddr, source)

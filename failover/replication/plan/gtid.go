@@ -41,9 +41,9 @@ func (p byGTID) gather(ch *promotion.Choice) {
 		return
 	}
 	wait := min(max(donorWait(p.Planner), policy.Duration(time.Second)), attemptWait)
-	var donorDrain []model.Step // a donor sends only what it has applied
+	var applyOnDonor []model.Step // a donor sends only what it has applied
 	if !donor.HasAppliedAll() {
-		donorDrain = []model.Step{{Kind: model.ApplyRelayLog, Target: donor.Addr, Wait: wait, BlocksWrites: true,
+		applyOnDonor = []model.Step{{Kind: model.ApplyRelayLog, Target: donor.Addr, Wait: wait, BlocksWrites: true,
 			Reason: fmt.Sprintf("%s must apply its relay log before it can send the missing transactions to %s", donor.Addr, p.target)}}
 	}
 	src := x.ChannelTo(donor.Addr)
@@ -53,15 +53,15 @@ func (p byGTID) gather(ch *promotion.Choice) {
 		}
 		// MariaDB stops a replica with error 1236 if its source has not logged its position yet.
 		if !donor.HasApplied(x.Received) {
-			p.add(donorDrain...)
-			donorDrain = nil
+			p.add(applyOnDonor...)
+			applyOnDonor = nil
 		}
 		step := p.repoint(p.target, donor.Addr)
 		step.Optional, step.BlocksWrites, step.Reason = false, true,
 			fmt.Sprintf("%s received more than %s", donor.Addr, p.target)
 		p.add(step)
 	}
-	p.add(append(donorDrain, model.Step{
+	p.add(append(applyOnDonor, model.Step{
 		Kind: model.CatchUp, Target: p.target, Until: donor.Received.Set(), Wait: wait, BlocksWrites: true,
 		Reason: fmt.Sprintf("%s must fetch the transactions that only %s has", p.target, donor.Addr),
 	})...)

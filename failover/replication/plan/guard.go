@@ -14,7 +14,7 @@ import (
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 	s, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{IsPromotionOrCommand: isTarget,
-		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: s != nil && s.Record.Held.Any() &&
+		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: s != nil && s.Record.StoppedByPerson.Any() &&
 			p.needsReceiver(s)})
 }
 
@@ -22,14 +22,14 @@ func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 // guard refuses, and waits instead of required ones. The later stages are checked again when they
 // are due.
 func (p *Planner) guarded() (stages []model.Stage) {
-	var drained []topology.Addr
+	var applied []topology.Addr
 	for _, stage := range p.stages {
 		var checked model.Stage
 		for _, step := range stage {
 			step, no := p.check(step)
 			if step.Kind == model.ApplyRelayLog {
-				drained = append(drained, step.Target)
-			} else if slices.Contains(drained, step.Target) { // by then, it has applied its relay log
+				applied = append(applied, step.Target)
+			} else if slices.Contains(applied, step.Target) { // by then, it has applied its relay log
 				step.Effects = slices.DeleteFunc(step.Effects, func(e model.Effect) bool {
 					return e.Kind == model.DeletesRelayLog
 				})
@@ -63,7 +63,7 @@ func (p *Planner) needsReceiver(s *assess.Server) bool {
 			continue
 		}
 		// Stopped replicas are started in the order of their addresses.
-		isFirst := !o.Record.Held.Any() || o.Addr < s.Addr
+		isFirst := !o.Record.StoppedByPerson.Any() || o.Addr < s.Addr
 		if isFirst && p.willFollow(o, to) && o.CanAcknowledge() {
 			missing--
 		}

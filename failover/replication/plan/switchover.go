@@ -111,9 +111,9 @@ func pauseWrites(p *Planner) {
 // setPrimaryReadOnly ends the writes at the old primary. Open transactions get the time that the
 // policy allows.
 func setPrimaryReadOnly(p *Planner, wait policy.Duration) model.Step {
-	drain := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
+	grace := max(time.Millisecond, p.RecoveryStart().Add(p.Policy.Switchover.GracePeriod.D()).Sub(p.Snapshot.TakenAt))
 	mayStillSend := func(x topology.Proxy) bool { return !x.IsWriterIdle || x.Epoch < p.In.Epoch }
-	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Wait: wait, GracePeriod: policy.Duration(drain),
+	return model.Step{Kind: model.SetReadOnly, Target: p.In.From, Wait: wait, GracePeriod: policy.Duration(grace),
 		ProxiesAreIdle: len(p.Snapshot.Proxies) > 0 && !slices.ContainsFunc(p.Snapshot.Proxies, mayStillSend),
 		Reason:         fmt.Sprintf("%s must stop accepting writes", p.In.From)}
 }

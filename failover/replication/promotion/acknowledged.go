@@ -56,10 +56,10 @@ func (ch *Choice) refuseLoss() {
 		change = start
 	}
 	command := ""
-	if ch.held != "" && ch.Unread == "" {
-		command = fmt.Sprintf("remora failover %s --to %s", ch.Snapshot.Cluster, ch.held.ShellWord())
+	if ch.stopped != "" && ch.Unread == "" {
+		command = fmt.Sprintf("remora failover %s --to %s", ch.Snapshot.Cluster, ch.stopped.ShellWord())
 		change = fmt.Sprintf("the SQL thread on %s was stopped manually. If you need its present data, copy them first. "+
-			"Then run `%s`, which applies its relay log", ch.held, command)
+			"Then run `%s`, which applies its relay log", ch.stopped, command)
 	}
 	for _, sentence := range lost {
 		refuse(fmt.Sprintf("acknowledged transactions may be lost: %s", sentence), change)

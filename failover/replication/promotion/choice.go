@@ -21,7 +21,7 @@ type Choice struct {
 	Donor    *Candidate
 	lost     []string        // what would be lost, in sentences
 	Missing  gtid.Set        // the same as a set
-	held     topology.Addr   // a server that has them, and whose applier a person has stopped
+	stopped  topology.Addr   // a server that has them, and whose applier a person has stopped
 	Unread   topology.Addr   // the server that must be readable to know or fetch them; empty: none
 	Refusals []model.Refusal // why best is not promoted
 	Wait     bool            // this can change without an operator
@@ -285,8 +285,8 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	return func(a, b *Candidate) int {
 		return cmp.Or(assess.FalseFirst(!s.Fits(a), !s.Fits(b)),
 			s.CompareCosts(a, b), assess.FalseFirst(a.Yields, b.Yields),
-			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
-			assess.FalseFirst(a.Record.Manual.IsHold(), b.Record.Manual.IsHold()),
+			assess.FalseFirst(a.Record.StoppedByPerson.Applier, b.Record.StoppedByPerson.Applier),
+			assess.FalseFirst(a.Record.Manual.IsSuspended(), b.Record.Manual.IsSuspended()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
 			assess.FalseFirst(a.hasFault, b.hasFault),
 			assess.FalseFirst(a.applyTime.IsStalled(), b.applyTime.IsStalled()),

@@ -36,8 +36,8 @@ func (ch *Choice) wouldLose() {
 			ch.Missing = ch.Missing.Union(rest.Set())
 			if !x.Fresh() {
 				ch.Unread = x.Addr
-			} else if x.Record.Held.Applier {
-				ch.held = x.Addr
+			} else if x.Record.StoppedByPerson.Applier {
+				ch.stopped = x.Addr
 			}
 		}
 	}

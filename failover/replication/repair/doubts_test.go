@@ -146,7 +146,7 @@ func TestAnOldFormatStoresNoDoubt(t *testing.T) {
 func TestAPromotionByHandIsNoDoubt(t *testing.T) {
 	b := replay(scene.Three(), scene.With(func(st *topology.State) { st.Sources = nil }),
 		both(scene.Writable(), inCluster(func(b *scene.Builder) { b.Case.Snapshot.Route.Writer = scene.At("b") })))
-	if r := b.Case.Records.Of(scene.At("b")); len(r.Doubts) > 0 || r.Manual.IsHold() {
+	if r := b.Case.Records.Of(scene.At("b")); len(r.Doubts) > 0 || r.Manual.IsSuspended() {
 		t.Errorf("the record is %+v", r)
 	}
 }

@@ -66,7 +66,7 @@ func TestAPrimaryThatRestartsWithLessThanItsReplicas(t *testing.T) {
 
 func TestTransactionsThatChangeNoData(t *testing.T) {
 	saved := func(b *scene.Builder, name, set string, heartbeats, idle int) *scene.Builder {
-		b.Case.Rescued = append(b.Case.Rescued, model.Rescued{Server: scene.At(name),
+		b.Case.Rescued = append(b.Case.Rescued, model.SavedFile{Server: scene.At(name),
 			Set:  b.Inst(name).State.Executed.Subtract(gtid.MustParse(set)),
 			File: "f", Heartbeats: heartbeats, Idle: idle})
 		return b
@@ -78,10 +78,10 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 			"OldPrimaryDiverged") {
 		t.Errorf("heartbeats: %v, %v", v.Repairs, v.Findings)
 	}
-	for name, change := range map[string]func(*model.Rescued){
-		"a transaction of a user": func(r *model.Rescued) { r.Transactions = 1 },
-		"an incomplete file":      func(r *model.Rescued) { r.Note = "purged" },
-		"an obsolete file":        func(r *model.Rescued) { r.Obsolete = true },
+	for name, change := range map[string]func(*model.SavedFile){
+		"a transaction of a user": func(r *model.SavedFile) { r.Transactions = 1 },
+		"an incomplete file":      func(r *model.SavedFile) { r.Note = "purged" },
+		"an obsolete file":        func(r *model.SavedFile) { r.Obsolete = true },
 	} {
 		b := saved(old(), "a", "0-1-100", 1, 0)
 		if change(&b.Case.Rescued[0]); strings.Contains(model.Stage(repair.Repairs(b.Assessed())).String(), "revert") {
@@ -93,11 +93,11 @@ func TestTransactionsThatChangeNoData(t *testing.T) {
 	if got := model.Stage(repair.Repairs(b.Assessed())).String(); got != "inject empty transactions on a:3306" {
 		t.Errorf("FLUSH on a replica: the repairs are %q", got)
 	}
-	if files := b.Assessed().ObsoleteRescues(); files != nil {
+	if files := b.Assessed().ObsoleteSaved(); files != nil {
 		t.Errorf("%v are obsolete", files)
 	}
 	b.Inst("b").State.Executed = b.Inst("a").State.Executed
-	if len(b.Assessed().ObsoleteRescues()) != 1 {
+	if len(b.Assessed().ObsoleteSaved()) != 1 {
 		t.Error("the file of a discarded transaction still counts")
 	}
 }

@@ -119,7 +119,7 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 	case !r.Discard:
 		return nil, refuseDiverged(c, s, extra)
 	}
-	return append(steps, discardStep(c, s, extra, steps[0].Reason)), nil
+	return append(steps, revertStep(c, s, extra, steps[0].Reason)), nil
 }
 
 func refuseDiverged(c *assess.Cluster, s *assess.Server, extra gtid.Set) *model.Refusal {

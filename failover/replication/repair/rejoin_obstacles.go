@@ -66,7 +66,7 @@ func refuseKeepingData(c *assess.Cluster, s *assess.Server, r model.RejoinReques
 			WithCommand()
 	}
 	if r.Discard {
-		if no := refuseDeletion(c, model.Discard, r); no != nil {
+		if no := refuseDeletion(c, model.Revert, r); no != nil {
 			return no
 		}
 	}

@@ -155,7 +155,7 @@ func undoesMove(c *assess.Cluster, s model.Step) bool {
 	if !connects || s.Target == c.PrimaryAddr {
 		return false
 	}
-	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsHold()
+	return c.IsMoving(s.Target) || c.Record(s.Target).Manual.IsSuspended()
 }
 
 // DeadIntermediate returns the dead intermediate primary from which a repair takes a replica; empty
@@ -178,7 +178,7 @@ func Successor(c *assess.Cluster, dead topology.Addr, replicas []topology.Addr) 
 		if c.SourceOf(a) == dead || !c.ReplicatesFrom(a, c.PrimaryAddr) {
 			continue
 		}
-		if c.Server(a).Replicates() || c.Record(a).Manual.IsHold() {
+		if c.Server(a).Replicates() || c.Record(a).Manual.IsSuspended() {
 			source = cmp.Or(source, c.SourceOf(a))
 		} else {
 			isComplete = false
@@ -240,7 +240,7 @@ func WasOpenedByHand(c *assess.Cluster, s *assess.Server) bool {
 }
 
 // setSuperReadOnly sets super_read_only on a MySQL server that has only read_only, which lets some
-// accounts write. This is necessary before a rejoin that discards or compares transactions: later
+// accounts write. This is necessary before a rejoin that reverts or compares transactions: later
 // writes would be overwritten unnoticed.
 func setSuperReadOnly(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if s.Record.Undo.Has(model.AllowedAdminWrites) && !s.IsFullyReadOnly() {

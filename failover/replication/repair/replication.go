@@ -111,7 +111,7 @@ func WhyNotRestart(c *assess.Cluster, s *assess.Server, src *assess.Channel) *re
 	switch {
 	case c.Downtime(s.Addr) != nil:
 		return c.DescribeDowntime(s.Addr)
-	case s.Record.Manual.IsHold():
+	case s.Record.Manual.IsSuspended():
 		return reason.New("an operator used a Remora command to stop replication")
 	case s.MultiSource() && !s.IsInterrupted(src):
 		return reason.New("the replica has several sources, and Remora does not reconfigure multi-source replicas")

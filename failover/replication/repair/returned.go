@@ -26,7 +26,7 @@ func PreparesFollower(c *assess.Cluster, step model.Step) bool {
 	switch step.Kind {
 	case model.SetReadOnly: // a person who has opened it may be replacing the dead primary
 		return !s.Writable() || wasNeverFenced(s)
-	case model.SaveErrant, model.Discard, model.DisableEvents, model.SetSemiSync:
+	case model.SaveErrant, model.Revert, model.DisableEvents, model.SetSemiSync:
 		return true
 	default:
 		return false
@@ -61,5 +61,5 @@ func rejoinWithoutPrimary(c *assess.Cluster, s *assess.Server, r model.RejoinReq
 	}
 	save := saveStep(c, s, extra)
 	save.Optional = r.AllowDataLoss
-	return []model.Step{save, discardStep(c, s, extra, save.Reason)}, nil
+	return []model.Step{save, revertStep(c, s, extra, save.Reason)}, nil
 }

@@ -124,7 +124,7 @@ func TestAReservationHidesNoServer(t *testing.T) {
 	if got := repairsOf(x.Builder); !isTainted(x, "b") || got != "save errant transactions of b:3306" {
 		t.Errorf("a replica that was down is trusted, and the repairs are %q", got)
 	}
-	x.Case.Rescued = []model.Rescued{{Server: scene.At("b"), Set: gtid.MustParse(scene.UUID("c") + ":1-2"), Idle: 2}}
+	x.Case.Rescued = []model.SavedFile{{Server: scene.At("b"), Set: gtid.MustParse(scene.UUID("c") + ":1-2"), Idle: 2}}
 	if isTainted(x, "b") {
 		t.Error("it stays tainted, although its binary log shows empty transactions")
 	}

@@ -54,10 +54,10 @@ func (p *Preparer) TryPause(ctx context.Context, in *model.Intent) model.StepRes
 		return res
 	}
 	a.count++
-	if why := p.drain(ctx, in.From, model.AttemptLength(a.count)); why != "" {
+	if why := p.attemptPause(ctx, in.From, model.AttemptLength(a.count)); why != "" {
 		bounded, cancel := context.WithTimeout(ctx, model.PauseHandover)
 		defer cancel()
-		p.askToDrain(bounded, peer.DrainRequest{HasFailed: true})
+		p.askToPause(bounded, peer.AttemptRequest{HasFailed: true})
 		res.Step.OnlyWaits, res.Step.Reason = true, fmt.Sprintf("attempt %d: %s, so writes continue", a.count, why)
 	}
 	res.Took = topology.Duration(time.Since(res.Started))
@@ -117,12 +117,12 @@ func (p *Preparer) seesIdleWork(ctx context.Context, primary topology.Addr) bool
 	var err error
 	var asking sync.WaitGroup
 	asking.Go(func() { _, idle, err = p.openTransactions(ctx, primary) })
-	replies, unread := p.askToDrain(ctx, peer.DrainRequest{})
+	replies, unread := p.askToPause(ctx, peer.AttemptRequest{})
 	asking.Wait()
 	if err != nil || len(unread) > 0 {
 		return true
 	}
-	return idle > 0 || slices.ContainsFunc(replies, func(r peer.DrainReply) bool { return r.NeedsAttempts })
+	return idle > 0 || slices.ContainsFunc(replies, func(r peer.AttemptReply) bool { return r.NeedsAttempts })
 }
 
 // awaitChance waits while a long transaction would fail any attempt, at most for the grace period.
@@ -145,8 +145,8 @@ func (p *Preparer) awaitChance(ctx context.Context, primary topology.Addr) bool 
 	return false
 }
 
-// drain lets all proxies hold writes. It returns what has not finished in time; empty: nothing.
-func (p *Preparer) drain(ctx context.Context, primary topology.Addr, length time.Duration) (why string) {
+// attemptPause lets all proxies hold writes. It returns what has not finished in time; empty: nothing.
+func (p *Preparer) attemptPause(ctx context.Context, primary topology.Addr, length time.Duration) (why string) {
 	until := time.Now().Add(length)
 	hold := peer.Hold{ID: rand.Text(), Epoch: p.Raft.State().Clusters[p.Cluster].Desired().Epoch,
 		For: topology.Duration(length)}
@@ -155,7 +155,7 @@ func (p *Preparer) drain(ctx context.Context, primary topology.Addr, length time
 	p.Background.Go(func() { p.HoldAgents(ctx, p.Cluster, ofAgents) })
 	bounded, cancel := context.WithTimeout(ctx, length+model.PauseHandover/4)
 	defer cancel()
-	replies, unread := p.askToDrain(bounded, peer.DrainRequest{Hold: hold})
+	replies, unread := p.askToPause(bounded, peer.AttemptRequest{Hold: hold})
 	unfinished := 0
 	for _, r := range replies {
 		if r.WasSkipped {
@@ -196,15 +196,15 @@ func (p *Preparer) openTransactions(ctx context.Context, primary topology.Addr) 
 	return p.Tester.OpenTransactions(ctx, primary)
 }
 
-// askToDrain returns the answers of the voters that have a proxy, and the nodes without an answer.
+// askToPause returns the answers of the voters that have a proxy, and the nodes without an answer.
 // It omits those that are known to be down, because the stored pause deals with them.
-func (p *Preparer) askToDrain(ctx context.Context, r peer.DrainRequest) (replies []peer.DrainReply, unread []string) {
+func (p *Preparer) askToPause(ctx context.Context, r peer.AttemptRequest) (replies []peer.AttemptReply, unread []string) {
 	r.Cluster = p.Cluster
 	nodes := p.nodesWithProxy()
-	replies, errs := make([]peer.DrainReply, len(nodes)), make([]error, len(nodes))
+	replies, errs := make([]peer.AttemptReply, len(nodes)), make([]error, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() { replies[i], errs[i] = p.NodeClient(n.Name).DrainProxy(ctx, r) })
+		asking.Go(func() { replies[i], errs[i] = p.NodeClient(n.Name).AttemptPause(ctx, r) })
 	}
 	asking.Wait()
 	for i, n := range nodes {

@@ -60,8 +60,8 @@ type NodeClient interface {
 	// PrepareProxy lets the sessions of its proxy change servers, because a switchover will begin
 	// soon.
 	PrepareProxy(ctx context.Context, r peer.PrepareRequest) error
-	// DrainProxy makes one attempt to pause writes there.
-	DrainProxy(ctx context.Context, r peer.DrainRequest) (peer.DrainReply, error)
+	// AttemptPause makes one attempt to pause writes there.
+	AttemptPause(ctx context.Context, r peer.AttemptRequest) (peer.AttemptReply, error)
 }
 
 // Preparer waits for conditions that would otherwise delay or prevent a switchover.

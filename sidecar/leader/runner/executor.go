@@ -86,7 +86,7 @@ func (e *Executor) perform(ctx context.Context, step model.Step) error {
 	if err := e.recordAcknowledger(ctx, step); err != nil {
 		return err
 	}
-	if step.Kind == model.Discard {
+	if step.Kind == model.Revert {
 		e.noteReset(step.Target, time.Time{})
 		defer func() { e.noteReset(step.Target, time.Now()) }()
 	}
@@ -244,9 +244,9 @@ type Servers interface {
 	// it cannot, ok is true and since is the time from which that is certain; zero if no step was
 	// cancelled.
 	StatementsEnded(addr topology.Addr) (since time.Time, ok bool)
-	// Hold opens the session for the steps on a server, unless one was opened after notBefore. When it
+	// Lock opens the session for the steps on a server, unless one was opened after notBefore. When it
 	// has succeeded, the server can no longer execute a batch of a former leader.
-	Hold(ctx context.Context, addr topology.Addr, notBefore time.Time) error
+	Lock(ctx context.Context, addr topology.Addr, notBefore time.Time) error
 	// Release closes these sessions, unless they are in use.
 	Release()
 	Close()

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// holdLimit limits an attempt to open the session for steps on loopback, if something waits for
+	// lockLimit limits an attempt to open the session for steps on loopback, if something waits for
 	// it. The others have backgroundLimit.
-	holdLimit, backgroundLimit = 500 * time.Millisecond, 10 * time.Second
-	// HoldAgain is the pause after a failed takeover.
-	HoldAgain = time.Second
+	lockLimit, backgroundLimit = 500 * time.Millisecond, 10 * time.Second
+	// LockAgain is the pause after a failed takeover.
+	LockAgain = time.Second
 )
 
-// Sessions keeps a session for steps on each server, see [Servers.Hold]. The first one of a term
+// Sessions keeps a session for steps on each server, see [Servers.Lock]. The first one of a term
 // takes the server over from former leaders. It is safe for concurrent use.
 type Sessions struct {
 	Servers    Servers // nil: this leader sends no statements
@@ -85,7 +85,7 @@ func (s *Sessions) LockServers(ctx context.Context, c *model.Input, only ...topo
 		}
 		switch {
 		case t.failed:
-			if t.running == 0 && time.Since(t.triedAt) >= HoldAgain {
+			if t.running == 0 && time.Since(t.triedAt) >= LockAgain {
 				s.start(ctx, s.Background, &server, s.Began)
 			}
 		case t.doneAt.IsZero():
@@ -127,7 +127,7 @@ func preflightAt(c *model.Input, a topology.Addr) time.Time {
 }
 
 func (s *Sessions) start(ctx context.Context, running *sync.WaitGroup, server *topology.Server, notBefore time.Time) {
-	a, limit := server.Addr, topology.Allow(holdLimit, server.RoundTrip())
+	a, limit := server.Addr, topology.Allow(lockLimit, server.RoundTrip())
 	if running == s.Background {
 		limit = backgroundLimit
 	}
@@ -136,7 +136,7 @@ func (s *Sessions) start(ctx context.Context, running *sync.WaitGroup, server *t
 		defer s.update(a, func(t *LockAttempt) { t.running-- })
 		bounded, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		err := s.Servers.Hold(bounded, a, notBefore)
+		err := s.Servers.Lock(bounded, a, notBefore)
 		if !s.At(a).doneAt.IsZero() || ctx.Err() != nil { // without a session, the next step logs in
 			return
 		}

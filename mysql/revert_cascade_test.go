@@ -31,7 +31,7 @@ func TestARevertRestoresNoRowThatALaterCascadeHasRemoved(t *testing.T) {
 	write(t, primary, 2)
 	hasWritten(t, replica, 2)
 
-	done, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+	done, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 	count := func(s *lab.Server) string {
 		row, err := s.Row(testContext(t), "SELECT COUNT(*) AS n FROM lab.tokens")
 		must(t, err)

@@ -11,14 +11,14 @@ import (
 func TestSavedTransactionsAreRecorded(t *testing.T) {
 	bk := succeeded(t) // a failover from a to b
 	oldHistory := bk.main().Recoveries
-	saved := model.Rescued{Server: a, Set: gtid.MustParse("0-1-(101..105)"), Node: "n1", File: "/r/x.sql",
+	saved := model.SavedFile{Server: a, Set: gtid.MustParse("0-1-(101..105)"), Node: "n1", File: "/r/x.sql",
 		Transactions: 5, Changes: 7}
-	bk.must(&Rescue{Cluster: "main", Rescued: saved})
+	bk.must(&RecordSaved{Cluster: "main", Rescued: saved})
 	got := bk.main().Rescued
 	if len(got) != 1 || got[0].File != saved.File || got[0].At.IsZero() {
 		t.Errorf("recorded are %+v", got)
 	}
-	if bk.must(&Rescue{Cluster: "main", Rescued: saved}); got[0].IsCopy || !bk.main().Rescued[1].IsCopy {
+	if bk.must(&RecordSaved{Cluster: "main", Rescued: saved}); got[0].IsCopy || !bk.main().Rescued[1].IsCopy {
 		t.Errorf("only the second file is a copy: %+v", bk.main().Rescued)
 	}
 	found := &CorrectLoss{Cluster: "main", Comparison: model.Comparison{Recovery: bk.main().Last().Intent.ID,
@@ -28,17 +28,17 @@ func TestSavedTransactionsAreRecorded(t *testing.T) {
 		t.Errorf("the history says %q, and that of a reader says %q", bk.main().Last().Lost, oldHistory[0].Lost)
 	}
 	bk.refuses(found, RuleDone, "cannot correct the loss: a:3306 was already compared")
-	for range KeptRescues {
-		bk.must(&Rescue{Cluster: "main", Rescued: saved})
+	for range KeptSaved {
+		bk.must(&RecordSaved{Cluster: "main", Rescued: saved})
 	}
-	if n := len(bk.main().Rescued); n != KeptRescues {
+	if n := len(bk.main().Rescued); n != KeptSaved {
 		t.Errorf("%d are kept", n)
 	}
 	saved.Server = x
-	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleUnknown,
+	bk.refuses(&RecordSaved{Cluster: "main", Rescued: saved}, RuleUnknown,
 		"cannot record saved transactions: x:3306 is not a server of cluster main (servers: a:3306, b:3306 and c:3306)")
 	saved.Server, saved.File = a, ""
-	bk.refuses(&Rescue{Cluster: "main", Rescued: saved}, RuleCommand,
+	bk.refuses(&RecordSaved{Cluster: "main", Rescued: saved}, RuleCommand,
 		"cannot record saved transactions: the GTID set or the file name is missing")
 	if strings.Contains(saved.String(), ";") {
 		t.Errorf("without a note it says %q", saved)
@@ -61,7 +61,7 @@ func TestACrashAfterTheFenceProvesNothing(t *testing.T) {
 		change := &model.PrimaryChange{Recovery: "main-1", AwaitsComparison: true, HasSurvived: tt.hasSurvived}
 		c := Cluster{Recoveries: []model.Recovery{failover},
 			Records: model.Records{{Addr: "a:3306", PrimaryChange: change, Unconfirmed: waited}}}
-		if got := c.provesUnacknowledged(model.Rescued{Server: "a:3306", Data: tt.saved}, tt.saved); got != tt.want {
+		if got := c.provesUnacknowledged(model.SavedFile{Server: "a:3306", Data: tt.saved}, tt.saved); got != tt.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}

@@ -67,18 +67,18 @@ func TestDiscardRestoresRows(t *testing.T) {
 		"UPDATE lab.stamps SET v=2, ts=ts", "UPDATE lab.pairs SET v='abc' WHERE f=2.5")
 	extra := since(t, s.Server, s.base)
 
-	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err == nil ||
+	if _, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra}); err == nil ||
 		!strings.Contains(err.Error(), "it is not read-only") {
 		t.Errorf("of a server that accepts writes: %v", err)
 	}
 	s.close()
 	changed := s.rows()
-	dry, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra, IsDry: true})
+	dry, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra, IsDry: true})
 	must(t, err)
 	if now := s.rows(); now != changed {
 		t.Fatalf("a dry run changed\n%s\ninto\n%s", changed, now)
 	}
-	done, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+	done, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 	must(t, err)
 	if done.Rows != dry.Rows || done.Transactions != 11 {
 		t.Errorf("taken back are %+v; the dry run said %+v", done, dry)
@@ -93,7 +93,7 @@ func TestDiscardRestoresRows(t *testing.T) {
 	if st.Writable() {
 		t.Error("it accepts writes")
 	}
-	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err == nil {
+	if _, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra}); err == nil {
 		t.Error("it was done twice")
 	}
 }
@@ -143,7 +143,7 @@ func TestDiscardRefusesWhatItCannotRevert(t *testing.T) {
 			unlogged(t, s.Server, tt.behind...)
 			s.close()
 			before, position := s.rows(), look(t, s.Server).Executed
-			_, err = servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+			_, err = servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("the error is %v", err)
 			}

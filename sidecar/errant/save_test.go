@@ -1,4 +1,4 @@
-package rescue
+package errant
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ func TestRoomForSavedTransactions(t *testing.T) {
 
 func TestOnlyTheTransactionsMakeACopyADuplicate(t *testing.T) {
 	checksum := func(events, sql string) string {
-		r := model.Rescued{File: filepath.Join(t.TempDir(), "saved.binlog.sql")}
+		r := model.SavedFile{File: filepath.Join(t.TempDir(), "saved.binlog.sql")}
 		written := errors.Join(os.WriteFile(r.File, []byte(sql), 0o600), os.WriteFile(r.EventsFile(), []byte(events), 0o600))
 		sum, err := checksumOf(r)
 		if err := errors.Join(written, err); err != nil {

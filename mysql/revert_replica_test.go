@@ -40,7 +40,7 @@ func TestDiscardKeepsTransactionsThatArriveMeanwhile(t *testing.T) {
 		})
 		return nil
 	}
-	done, err := sv.Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+	done, err := sv.Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 	must(t, err)
 	has, st := look(t, primary).Executed, look(t, replica)
 	if !st.Executed.Equal(has) || !done.From.Equal(has) {
@@ -50,7 +50,7 @@ func TestDiscardKeepsTransactionsThatArriveMeanwhile(t *testing.T) {
 
 func TestARefusedDiscardLeavesReplicationRunning(t *testing.T) {
 	_, replica, extra := errantReplica(t, "CREATE TABLE lab.own (a INT)")
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 	if err == nil || !strings.Contains(err.Error(), "it was logged as a statement") ||
 		!strings.Contains(err.Error(), "for this operation and then restarted") {
 		t.Errorf("it says %v", err)
@@ -68,7 +68,7 @@ func TestReceivedTransactionsAreNotDiscarded(t *testing.T) {
 	write(t, primary, 2)
 	hasWritten(t, replica, 2)
 	extra := since(t, replica, base)
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 	if err == nil || !strings.Contains(err.Error(), extra.String()+" cannot be reverted, because the server received") {
 		t.Errorf("it says %v", err)
 	}
@@ -94,7 +94,7 @@ func TestTransactionsInNoBinaryLogAreReported(t *testing.T) {
 		t.Errorf("saved are %+v of %s", saved, extra)
 	}
 	before := s.rows()
-	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err == nil ||
+	if _, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra}); err == nil ||
 		!strings.Contains(err.Error(), "they are not in the binary logs") {
 		t.Errorf("it says %v", err)
 	}
@@ -107,7 +107,7 @@ func TestTransactionsInNoBinaryLogAreReported(t *testing.T) {
 // they would skip the new transaction.
 func TestAfterADiscardTheGTIDNumbersContinue(t *testing.T) {
 	primary, replica, extra := errantReplica(t, "INSERT INTO lab.writes VALUES (9, 9)")
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 	must(t, err)
 	has := look(t, primary).Executed
 	if st := look(t, replica); !st.Executed.Equal(has) {
@@ -134,7 +134,7 @@ func TestADiscardKeepsTheHistoryOfEarlierPrimaries(t *testing.T) {
 	hasWritten(t, replica, 1)
 	base := look(t, replica).Executed
 	whileOpen(t, replica, "INSERT INTO lab.writes VALUES (9, 9)")
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: since(t, replica, base)})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: since(t, replica, base)})
 	must(t, err)
 	if got := look(t, replica).Executed; !got.Equal(base) {
 		t.Errorf("it has %s instead of %s", got, base)
@@ -148,7 +148,7 @@ func TestDiscardRemovesTransactionsFromTheRelayLog(t *testing.T) {
 	base := look(t, replica).Executed
 	write(t, primary, 2)
 	hasWritten(t, replica, 2)
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: since(t, replica, base)})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: since(t, replica, base)})
 	must(t, err)
 	if got := look(t, replica).Received(); !got.Equal(base) {
 		t.Errorf("it has received %s, want %s", got, base)

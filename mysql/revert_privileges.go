@@ -13,10 +13,10 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// mayDiscard checks the privileges for a revert that ends at a position. One with tags needs a
+// mayRevert checks the privileges for a revert that ends at a position. One with tags needs a
 // further privilege.
-func (a *actor) mayDiscard(ctx context.Context, state *topology.State) error {
-	needed := append([]string{"SELECT"}, accounts.DiscardPrivileges(state.Flavor)...)
+func (a *actor) mayRevert(ctx context.Context, state *topology.State) error {
+	needed := append([]string{"SELECT"}, accounts.RevertPrivileges(state.Flavor)...)
 	if state.Flavor == string(gtid.MySQL) && tags.MatchString(state.Executed.String()) {
 		needed = append(needed, accounts.MySQLTag)
 	}

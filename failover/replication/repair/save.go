@@ -14,7 +14,7 @@ import (
 // without an operator, and has not given up.
 func IsRevertedAutomatically(c *assess.Cluster, s *assess.Server, extra gtid.Set) bool {
 	return c.Policy.Rejoin != policy.RejoinManual && c.MayBeReverted(s.Addr, extra) &&
-		!IsExhausted(c, discardStep(c, s, extra, ""))
+		!IsExhausted(c, revertStep(c, s, extra, ""))
 }
 
 // autoRevert reverts the extra transactions of an old primary, so that it can rejoin. They are
@@ -36,7 +36,7 @@ func autoRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if c.IsHarmless(s.Addr, extra) {
 		why = "the revert changes no user data"
 	}
-	return discardStep(c, s, extra,
+	return revertStep(c, s, extra,
 		fmt.Sprintf("%s has %s that primary %s does not have (%s); %s", s.Addr, phrase.Count(extra.Count(), "transaction"),
 			c.PrimaryAddr, assess.ClipSet(extra), why)), true
 }
@@ -46,17 +46,17 @@ func finishRevert(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	if !s.HasOpenRevert() || !s.IsFullyReadOnly() {
 		return model.Step{}, false
 	}
-	step := discardStep(c, s, c.ExtraOf(s), s.Integrity.Message)
+	step := revertStep(c, s, c.ExtraOf(s), s.Integrity.Message)
 	if x := s.Record.Revert; x.IsOpen() {
 		step.Until = x.Set
 	}
 	return step, !step.Until.Empty()
 }
 
-// discardStep returns the step that reverts the extra transactions of a server.
-func discardStep(c *assess.Cluster, s *assess.Server, extra gtid.Set, why string) model.Step {
+// revertStep returns the step that reverts the extra transactions of a server.
+func revertStep(c *assess.Cluster, s *assess.Server, extra gtid.Set, why string) model.Step {
 	return model.Step{
-		Kind: model.Discard, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Discard.Info().Limit),
+		Kind: model.Revert, Target: s.Addr, Until: c.Whole(s, extra), Wait: policy.Duration(model.Revert.Info().Limit),
 		Reason: why,
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // revertAll reverts everything since the start of a stage.
 func (s *stage) revertAll(sv *Servers) error {
-	_, err := sv.Discard(testContext(s.t), Revert{Server: addr(s.Server), Set: since(s.t, s.Server, s.base)})
+	_, err := sv.Revert(testContext(s.t), RevertRequest{Server: addr(s.Server), Set: since(s.t, s.Server, s.base)})
 	return err
 }
 
@@ -97,7 +97,7 @@ func TestLaterTransactionsOnTheSameRowsPreventARevert(t *testing.T) {
 				in(replica, "SET SESSION gtid_domain_id=0", "DO 1"))
 			extra := since(t, replica, base)
 			run(later)
-			_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(replica), Set: extra})
+			_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra})
 			_, isObstacle := errors.AsType[*binlog.Obstacle](err)
 			if isObstacle != isRefused || (err != nil) != isRefused || look(t, replica).HasUnprovedRevert {
 				t.Errorf("the error is %v", err)
@@ -117,13 +117,13 @@ func TestOnlyALiveReplicaPreventsARevert(t *testing.T) {
 	write(t, old, 2)
 	s.close()
 	must(t, replica.Freeze())
-	request := Revert{Server: addr(old), Set: since(t, old, s.base)}
-	_, err := servers(t, testConfig()).Discard(testContext(t), request)
+	request := RevertRequest{Server: addr(old), Set: since(t, old, s.base)}
+	_, err := servers(t, testConfig()).Revert(testContext(t), request)
 	if err == nil || !strings.Contains(err.Error(), "still has") {
 		t.Errorf("the error is %v", err)
 	}
 	request.FormerReplicas = []topology.Addr{addr(replica)}
-	done, err := servers(t, testConfig()).Discard(testContext(t), request)
+	done, err := servers(t, testConfig()).Revert(testContext(t), request)
 	if st := look(t, old); err != nil || done.Rows != 1 || !st.SemiSync.SourceEnabled {
 		t.Errorf("%+v, %v; semi-sync is %+v", done, err, st.SemiSync)
 	}
@@ -169,7 +169,7 @@ func TestALargeTransactionNeedsLittleMemory(t *testing.T) {
 		grown := peakMemory(func() {
 			saved, saveErr = sv.SaveTransactions(t.Context(), addr(s.Server), extra,
 				Files{SQL: io.Discard, SQLLimit: 256 << 20, Events: io.Discard, EventsLimit: 1 << 30})
-			_, revertErr = sv.Discard(t.Context(), Revert{Server: addr(s.Server), Set: extra})
+			_, revertErr = sv.Revert(t.Context(), RevertRequest{Server: addr(s.Server), Set: extra})
 		})
 		t.Logf("rows of %d bytes add %d MiB: %v", rowSize, grown, revertErr)
 		isReversible := rowSize < 32<<20
@@ -194,7 +194,7 @@ func TestARevertOfALargeRow(t *testing.T) {
 	if err != nil || saved.Irreversible > 0 || !strings.Contains(saved.Why, "the SQL lacks a row") {
 		t.Errorf("%+v, %v", saved, err)
 	}
-	if _, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra}); err != nil || rows() != want {
+	if _, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra}); err != nil || rows() != want {
 		t.Errorf("the checksum is %s and was %s: %v", rows(), want, err)
 	}
 }

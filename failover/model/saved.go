@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// Rescued describes the files in which a sidecar has saved errant transactions.
-type Rescued struct {
+// SavedFile describes the files in which a sidecar has saved errant transactions.
+type SavedFile struct {
 	Server topology.Addr `json:"server"`
 	// Set contains the GTIDs of the transactions.
 	Set gtid.Set `json:"set"`
@@ -56,27 +56,27 @@ type Rescued struct {
 }
 
 // IsHarmless reports whether none of the transactions changes data of users.
-func (r Rescued) IsHarmless() bool {
+func (r SavedFile) IsHarmless() bool {
 	return r.IsComplete() && r.Transactions == 0 && r.Heartbeats+r.Idle > 0
 }
 
 // MayBeReverted reports whether Remora can revert the transactions, and needs no operator to allow
 // that.
-func (r Rescued) MayBeReverted() bool {
+func (r SavedFile) MayBeReverted() bool {
 	isReversible := r.IsComplete() && r.Irreversible == 0
 	return r.IsHarmless() || (isReversible && r.IsUnacknowledged)
 }
 
 // IsComplete reports whether the file contains all transactions of the set. So the server may lose
 // them.
-func (r Rescued) IsComplete() bool { return r.Note == "" }
+func (r SavedFile) IsComplete() bool { return r.Note == "" }
 
 // EventsSuffix ends the name of an exact copy.
 const EventsSuffix = ".binlog"
 
 // EventsFile returns the path of the exact copy. It is empty if an earlier release has saved only
 // SQL.
-func (r Rescued) EventsFile() string {
+func (r SavedFile) EventsFile() string {
 	if name := strings.TrimSuffix(r.File, ".sql"); strings.HasSuffix(name, EventsSuffix) {
 		return name
 	}
@@ -84,7 +84,7 @@ func (r Rescued) EventsFile() string {
 }
 
 // String returns a part of a sentence: "saved in FILE on NODE".
-func (r Rescued) String() string {
+func (r SavedFile) String() string {
 	words := fmt.Sprintf("saved in %s on %s (%s with %s%s)", r.File, r.Node,
 		phrase.Count(uint64(r.Transactions), "transaction"), phrase.Count(r.Changes, "change"),
 		phrase.When(r.Heartbeats+r.Idle > 0, "; %d more changed no data of users", r.Heartbeats+r.Idle))

@@ -1,7 +1,7 @@
-// Package rescue saves the transactions that a server has and its primary lacks in data_dir, as
+// Package errant saves the transactions that a server has and its primary lacks in data_dir, as
 // events and as SQL, and reverts them. It never deletes a file that has the only copy of a
 // transaction.
-package rescue
+package errant
 
 import (
 	"bufio"
@@ -39,12 +39,12 @@ const largestSet, longestNote = 16 << 10, 500
 // Servers reads the binary logs of the servers, and reverts transactions.
 type Servers interface {
 	SaveTransactions(ctx context.Context, addr topology.Addr, want gtid.Set, to mysql.Files) (mysql.Saved, error)
-	Discard(ctx context.Context, request mysql.Revert) (mysql.Discarded, error)
+	Revert(ctx context.Context, request mysql.RevertRequest) (mysql.RevertResult, error)
 	// CheckSaved compares a file of saved transactions with a server, and changes nothing.
 	CheckSaved(ctx context.Context, addr topology.Addr, file io.Reader) ([]model.SavedTransaction, error)
 }
 
-// Steps executes the steps [model.SaveErrant] and [model.Discard] for one cluster.
+// Steps executes the steps [model.SaveErrant] and [model.Revert] for one cluster.
 type Steps struct {
 	Cluster  string
 	Config   *config.Config
@@ -86,16 +86,16 @@ func (s *Steps) Save(ctx context.Context, step model.Step) error {
 	id := sha256.Sum256([]byte(step.Until.String()))
 	server := strings.NewReplacer(":", "_", "[", "", "]", "").Replace(string(step.Target))
 	name := fmt.Sprintf("%s-%s-%x-%s", s.Cluster, server, id[:6], time.Now().UTC().Format("20060102T150405.000"))
-	rescue := &ledger.Rescue{Cluster: s.Cluster, Rescued: model.Rescued{Server: step.Target, Set: step.Until,
+	record := &ledger.RecordSaved{Cluster: s.Cluster, Rescued: model.SavedFile{Server: step.Target, Set: step.Until,
 		Node: s.Config.Node, File: filepath.Join(dir, name+model.EventsSuffix+".sql")}}
-	if err := s.write(ctx, step, rescue); err != nil {
+	if err := s.write(ctx, step, record); err != nil {
 		return err
 	}
-	r := rescue.Rescued
+	r := record.Rescued
 	if s.isDuplicate(r) {
 		return errors.Join(os.Remove(r.File), os.Remove(r.EventsFile()))
 	}
-	if _, err = s.Proposer.Commit(ctx, ledger.Command{Rescue: rescue}); err != nil {
+	if _, err = s.Proposer.Commit(ctx, ledger.Command{RecordSaved: record}); err != nil {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}
@@ -108,8 +108,8 @@ func (s *Steps) Save(ctx context.Context, step model.Step) error {
 }
 
 // write writes and syncs both files, and completes their record.
-func (s *Steps) write(ctx context.Context, step model.Step, rescue *ledger.Rescue) error {
-	r := &rescue.Rescued
+func (s *Steps) write(ctx context.Context, step model.Step, record *ledger.RecordSaved) error {
+	r := &record.Rescued
 	dir := filepath.Dir(r.File)
 	room, err := spaceIn(dir)
 	if err != nil {
@@ -125,7 +125,7 @@ func (s *Steps) write(ctx context.Context, step model.Step, rescue *ledger.Rescu
 			to.SQL, to.Events = sql, events
 			saved, err := s.Servers.SaveTransactions(ctx, step.Target, step.Until, to)
 			describe(r, saved, to.EventsLimit)
-			rescue.BeforeCrash = unlessTooLarge(saved.BeforeCrash)
+			record.BeforeCrash = unlessTooLarge(saved.BeforeCrash)
 			return err
 		})
 		if err == nil {
@@ -137,7 +137,7 @@ func (s *Steps) write(ctx context.Context, step model.Step, rescue *ledger.Rescu
 }
 
 // describe completes a record. limit is that of the events, in bytes.
-func describe(r *model.Rescued, saved mysql.Saved, limit int) {
+func describe(r *model.SavedFile, saved mysql.Saved, limit int) {
 	notes := notesAbout(saved, limit)
 	r.Transactions, r.Changes, r.Note = saved.Transactions, saved.Changes, strings.Join(notes, "; ")
 	r.LacksOnlyUnlogged = len(notes) == 1 && !saved.NotFound.Empty()
@@ -153,7 +153,7 @@ func describe(r *model.Rescued, saved mysql.Saved, limit int) {
 }
 
 // isDuplicate reports whether this node has an earlier, complete copy with the same content.
-func (s *Steps) isDuplicate(r model.Rescued) bool {
+func (s *Steps) isDuplicate(r model.SavedFile) bool {
 	for _, old := range s.Ledger.State().Clusters[s.Cluster].Rescued {
 		isSameSet := old.Server == r.Server && old.Set.Equal(r.Set) && !old.Obsolete
 		if !isSameSet || old.Node != r.Node || !old.IsComplete() || old.File == r.File {
@@ -169,7 +169,7 @@ func (s *Steps) isDuplicate(r model.Rescued) bool {
 }
 
 // checksumOf returns the SHA-256 of the events and of the SQL, without the comment at its start.
-func checksumOf(r model.Rescued) ([]byte, error) {
+func checksumOf(r model.SavedFile) ([]byte, error) {
 	events, err := os.Open(r.EventsFile())
 	if err != nil {
 		return nil, err
@@ -213,7 +213,7 @@ func notesAbout(saved mysql.Saved, limit int) []string {
 	return notes
 }
 
-func (s *Steps) header(step model.Step, r *model.Rescued) string {
+func (s *Steps) header(step model.Step, r *model.SavedFile) string {
 	writer := s.Ledger.State().Clusters[s.Cluster].Route.Writer
 	primary := "primary " + string(writer)
 	if step.Target == writer { // the top server of a standby

@@ -62,12 +62,12 @@ func (a *actor) endDumpThreads(ctx context.Context) error {
 
 // revertRows applies the inverted events, all or none. After an error, mayHaveChanged says that
 // they may be committed nevertheless.
-func (a *actor) revertRows(ctx context.Context, request Revert) (mayHaveChanged bool, err error) {
+func (a *actor) revertRows(ctx context.Context, request RevertRequest) (mayHaveChanged bool, err error) {
 	r, err := a.readForRevert(ctx, request)
 	if err != nil {
 		return false, err
 	}
-	p, err := a.planDiscard(ctx, r, request.Set, cmp.Or(request.TempDir, os.TempDir()))
+	p, err := a.planRevert(ctx, r, request.Set, cmp.Or(request.TempDir, os.TempDir()))
 	if err != nil {
 		return false, err
 	}
@@ -88,7 +88,7 @@ func (a *actor) revertRows(ctx context.Context, request Revert) (mayHaveChanged 
 	return true, a.do(ctx, append([]sqltext.Statement{sqltext.Plain("COMMIT")}, session.End...)...)
 }
 
-func (a *actor) sendRevert(ctx context.Context, session dialect.Revert, p discardPlan, request Revert) error {
+func (a *actor) sendRevert(ctx context.Context, session dialect.Revert, p revertPlan, request RevertRequest) error {
 	format := sqltext.Statement{SQL: p.FormatStatement(), Redacted: "BINLOG"}
 	for _, statements := range [][]sqltext.Statement{session.Prepare, {format}, session.Begin} {
 		if err := a.do(ctx, statements...); err != nil {

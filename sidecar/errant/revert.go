@@ -1,4 +1,4 @@
-package rescue
+package errant
 
 import (
 	"cmp"
@@ -12,8 +12,8 @@ import (
 )
 
 // TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
-func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.Discarded, error) {
-	return s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
+func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.RevertResult, error) {
+	return s.Servers.Revert(ctx, mysql.RevertRequest{Server: step.Target, Set: step.Until, FormerReplicas: step.Limits.FormerReplicas,
 		Primary: s.primary(), IsDry: true, Earlier: s.lastRevert(step)})
 }
 
@@ -29,7 +29,7 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	}
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
-	done, err := s.Servers.Discard(ctx, mysql.Revert{Server: step.Target, Set: step.Until, Primary: s.primary(),
+	done, err := s.Servers.Revert(ctx, mysql.RevertRequest{Server: step.Target, Set: step.Until, Primary: s.primary(),
 		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress,
 		Earlier: s.lastRevert(step), Announce: step.Announce})
 	if err != nil {

@@ -77,14 +77,14 @@ func (p *Local) MayNeedAttempts(ctx context.Context, cluster string) (bool, erro
 	return len(list) > 0 || hasDoubt, err
 }
 
-// Drain begins a hold, and waits at most for a time until the writer has no unfinished session. The
-// hold then lasts until a pause replaces it, [Local.EndDrain] is called, or [model.PauseHandover]
+// AttemptPause begins a hold, and waits at most for a time until the writer has no unfinished session. The
+// hold then lasts until a pause replaces it, [Local.EndAttempt] is called, or [model.PauseHandover]
 // is over. If sessions remain, it ends at once. isHeld is false if the proxy has skipped the hold.
-func (p *Local) Drain(ctx context.Context, cluster string, epoch uint64, length time.Duration) (unfinished int,
+func (p *Local) AttemptPause(ctx context.Context, cluster string, epoch uint64, length time.Duration) (unfinished int,
 	isHeld bool, err error) {
 	until := time.Now().Add(length)
 	r := p.requestHold(cluster, epoch, length+model.PauseHandover)
-	p.holds.drains.Store(cluster, r)
+	p.holds.attempts.Store(cluster, r)
 	select {
 	case <-r.began:
 		isHeld = true
@@ -94,14 +94,14 @@ func (p *Local) Drain(ctx context.Context, cluster string, epoch uint64, length 
 	case <-ctx.Done():
 	}
 	if !isHeld || unfinished > 0 || err != nil {
-		p.EndDrain(cluster)
+		p.EndAttempt(cluster)
 	}
 	return unfinished, isHeld, err
 }
 
-// EndDrain ends the hold of the last [Local.Drain].
-func (p *Local) EndDrain(cluster string) {
-	if r, exists := p.holds.drains.LoadAndDelete(cluster); exists {
+// EndAttempt ends the hold of the last [Local.AttemptPause].
+func (p *Local) EndAttempt(cluster string) {
+	if r, exists := p.holds.attempts.LoadAndDelete(cluster); exists {
 		p.holds.pending.CompareAndDelete(cluster, r)
 		r.(*holdRequest).isCancelled.Store(true)
 		p.holds.changed.Notify(cluster)

@@ -37,7 +37,7 @@ func BenchmarkRevert(b *testing.B) {
 		check(server.SetWritable(ctx, false))
 		extra := sv.Examine(ctx, addr(server)).State.Executed.SubtractCertain(base)
 		b.StartTimer()
-		done, err := sv.Discard(ctx, Revert{Server: addr(server), Set: extra})
+		done, err := sv.Revert(ctx, RevertRequest{Server: addr(server), Set: extra})
 		if err != nil || done.Rows != 150_000 {
 			b.Fatalf("%+v: %v", done, err)
 		}

@@ -39,7 +39,7 @@ func hasContinued(r *dialect.Reading, x *model.ProvedRevert) bool {
 }
 
 // resumeReset completes the open revert of a request.
-func (a *actor) resumeReset(ctx context.Context, r *dialect.Reading, request Revert) error {
+func (a *actor) resumeReset(ctx context.Context, r *dialect.Reading, request RevertRequest) error {
 	if request.IsDry {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (a *actor) resumeReset(ctx context.Context, r *dialect.Reading, request Rev
 
 // resetBinlogs deletes the binary logs if the server has executed nothing since a reading. MariaDB
 // 12.3 refuses that while they have a reader, which may be ending, or may have connected again.
-func (a *actor) resetBinlogs(ctx context.Context, request Revert, r *dialect.Reading, proved model.ProvedRevert) error {
+func (a *actor) resetBinlogs(ctx context.Context, request RevertRequest, r *dialect.Reading, proved model.ProvedRevert) error {
 	const attempts, pause = 20, 25 * time.Millisecond
 	// After a restart without its GTIDs, a MySQL replica would fetch and apply all transactions again.
 	if err := a.do(ctx, a.session.Dialect.SetSourceUser(r, "")); err != nil {

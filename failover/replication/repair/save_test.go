@@ -136,7 +136,7 @@ func TestARejoinSavesAllTransactionsAgain(t *testing.T) {
 			got = steps[0].Until.String()
 		}
 		last := steps[len(steps)-1]
-		if refusal != nil || got != tt.want || last.Kind != model.Discard || last.Until.String() != "0-1-(101..105)" {
+		if refusal != nil || got != tt.want || last.Kind != model.Revert || last.Until.String() != "0-1-(101..105)" {
 			t.Errorf("%s: it saves %q, want %q: %v, %v", tt.name, got, tt.want, steps, refusal)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// Revert is a request to revert transactions that exist only on one server.
-type Revert struct {
+// RevertRequest is a request to revert transactions that exist only on one server.
+type RevertRequest struct {
 	Server topology.Addr
 	Set    gtid.Set
 	// Primary has the originals of the later transactions. If it is empty, the server's source has.
@@ -36,8 +36,8 @@ type Revert struct {
 	Earlier  *model.ProvedRevert
 }
 
-// Discarded is the result of Discard.
-type Discarded struct {
+// RevertResult is the result of Revert.
+type RevertResult struct {
 	Transactions, Rows int
 	// From is the GTID position after the revert.
 	From gtid.Set
@@ -49,7 +49,7 @@ var ErrUnproved = errors.New("rows were reverted, but Remora cannot prove that t
 
 const cloneInstead = "clone the server instead"
 
-// Discard reverts transactions, so that the server can replicate from the primary again.
+// Revert reverts transactions, so that the server can replicate from the primary again.
 //
 //  1. It inverts their row events, or refuses with a [*binlog.Obstacle] and changes nothing.
 //  2. The server applies them in one transaction with a reserved GTID; see [dialect.RevertID].
@@ -59,39 +59,39 @@ const cloneInstead = "clone the server instead"
 //     transactions, and announces the end.
 //
 // The reserved GTID is committed with the rows. So each reading shows whether step 2 has happened,
-// and a second Discard continues with step 3. With the announcement, it continues with step 4.
+// and a second Revert continues with step 3. With the announcement, it continues with step 4.
 //
-// The server must be read-only and have no replicas. Discard stops replication first, and starts it
+// The server must be read-only and have no replicas. Revert stops replication first, and starts it
 // again if it has changed no rows.
-func (s *Servers) Discard(ctx context.Context, request Revert) (Discarded, error) {
-	var done Discarded
-	step := model.Step{Kind: model.Discard, Target: request.Server, Announce: request.Announce}
+func (s *Servers) Revert(ctx context.Context, request RevertRequest) (RevertResult, error) {
+	var done RevertResult
+	step := model.Step{Kind: model.Revert, Target: request.Server, Announce: request.Announce}
 	err := s.forStep(ctx, step, func(ctx context.Context, a *actor) (err error) {
-		done, err = a.discard(ctx, request)
+		done, err = a.revert(ctx, request)
 		return err
 	})
 	return done, err
 }
 
-func (a *actor) discard(ctx context.Context, request Revert) (Discarded, error) {
+func (a *actor) revert(ctx context.Context, request RevertRequest) (RevertResult, error) {
 	if !request.IsDry {
 		if err := a.endEarlierRevert(ctx); err != nil {
-			return Discarded{}, err
+			return RevertResult{}, err
 		}
 	}
 	r, err := a.readForRevert(ctx, request)
 	if err == nil {
-		err = a.mayDiscard(ctx, r.State)
+		err = a.mayRevert(ctx, r.State)
 	}
 	if err != nil {
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
 	isOpen := request.Earlier.IsOpen()
 	if isOpen && (hasOnlyBeenReset(r, request.Earlier) || hasContinued(r, request.Earlier)) {
-		return Discarded{From: request.Earlier.Position}, a.resumeReset(ctx, r, request)
+		return RevertResult{From: request.Earlier.Position}, a.resumeReset(ctx, r, request)
 	}
 	if request.IsDry {
-		p, err := a.planDiscard(ctx, r, request.Set, "")
+		p, err := a.planRevert(ctx, r, request.Set, "")
 		if err == nil {
 			err = a.checkRevert(ctx, r.State, p.Revert, request.Primary)
 		}
@@ -106,9 +106,9 @@ func (a *actor) discard(ctx context.Context, request Revert) (Discarded, error) 
 	case err == nil:
 		return a.proveAndReset(ctx, request)
 	case mayHaveChanged:
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
-	return Discarded{}, a.restartReplication(ctx, stood, err)
+	return RevertResult{}, a.restartReplication(ctx, stood, err)
 }
 
 // stopForRevert announces the stop, so that a repair starts a replica after an interruption.
@@ -122,7 +122,7 @@ func (a *actor) stopForRevert(ctx context.Context, r *dialect.Reading) ([]dialec
 }
 
 // readForRevert returns a reading of a server that nothing else uses.
-func (a *actor) readForRevert(ctx context.Context, request Revert) (*dialect.Reading, error) {
+func (a *actor) readForRevert(ctx context.Context, request RevertRequest) (*dialect.Reading, error) {
 	r, err := a.read(ctx)
 	switch {
 	case err != nil:
@@ -145,16 +145,16 @@ func (a *actor) refuseReplicas(st *topology.State, former []topology.Addr) error
 	return nil
 }
 
-// discardPlan contains everything that Discard will do.
-type discardPlan struct {
+// revertPlan contains everything that Revert will do.
+type revertPlan struct {
 	*binlog.Revert
-	done Discarded
+	done RevertResult
 	// logState is gtid_binlog_state after the revert, on MariaDB.
 	logState []string
 }
 
-// planDiscard reads the binary logs. With a directory, the plan has statements, and must be closed.
-func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.Set, dir string) (p discardPlan, err error) {
+// planRevert reads the binary logs. With a directory, the plan has statements, and must be closed.
+func (a *actor) planRevert(ctx context.Context, r *dialect.Reading, extra gtid.Set, dir string) (p revertPlan, err error) {
 	h := newHistory(r.State)
 	o := binlog.RevertOptions{Set: extra, Own: dialect.RevertID(r.State), TempDir: dir, History: h, IsLocal: isLocalTo(r.State)}
 	if err := a.readApplierSettings(ctx, &o); err != nil {
@@ -171,7 +171,7 @@ func (a *actor) planDiscard(ctx context.Context, r *dialect.Reading, extra gtid.
 	if err != nil {
 		return p, a.failedInBinlogs(err)
 	}
-	p.done = Discarded{Transactions: p.Transactions, Rows: p.Rows}
+	p.done = RevertResult{Transactions: p.Transactions, Rows: p.Rows}
 	p.done.From, err = h.position(r, extra)
 	switch lost := missingFrom(r.State.Flavor, extra, p.Found); {
 	case !p.Purged.Empty():
@@ -216,17 +216,17 @@ func (a *actor) readApplierSettings(ctx context.Context, o *binlog.RevertOptions
 }
 
 // proveAndReset reads everything again, so that it does the same after any interruption.
-func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, error) {
+func (a *actor) proveAndReset(ctx context.Context, request RevertRequest) (RevertResult, error) {
 	r, err := a.readForRevert(ctx, request)
 	if err != nil {
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
-	p, err := a.planDiscard(ctx, r, request.Set, "")
+	p, err := a.planRevert(ctx, r, request.Set, "")
 	if err != nil {
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
 	if p.Rows > 0 && !p.IsProved() {
-		return Discarded{}, a.failed("%w", &model.FinalError{Solution: cloneInstead,
+		return RevertResult{}, a.failed("%w", &model.FinalError{Solution: cloneInstead,
 			Err: fmt.Errorf("%w: the server has not logged the revert", ErrUnproved)})
 	}
 	proved := model.ProvedRevert{Set: request.Set, Before: r.State.Executed, Between: r.SlavePos, Position: p.done.From,
@@ -239,10 +239,10 @@ func (a *actor) proveAndReset(ctx context.Context, request Revert) (Discarded, e
 		proved.User = cmp.Or(proved.User, a.cfg.ReplicationUser) // the ledger of an earlier format does not keep it
 	}
 	if err := a.announce(model.Change{Revert: &proved}); err != nil {
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
 	if err := a.resetBinlogs(ctx, request, r, proved); err != nil {
-		return Discarded{}, err
+		return RevertResult{}, err
 	}
 	return p.done, a.endRevert(ctx, r, proved)
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 )
 
-func (r *Rescue) cluster() string { return r.Cluster }
+func (r *RecordSaved) cluster() string { return r.Cluster }
 
-func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
+func (r *RecordSaved) change(_ *State, c *Cluster, e entry) Result {
 	switch {
 	case !c.knows(r.Rescued.Server):
 		return c.refuseUnknown(r.Rescued.Server)
@@ -27,13 +27,13 @@ func (r *Rescue) change(_ *State, c *Cluster, e entry) Result {
 		}
 	}
 	x.IsCopy, x.IsUnacknowledged = earlier.Contains(x.Set), c.provesUnacknowledged(x, r.BeforeCrash)
-	c.Rescued = keepNewest(KeptRescues, c.Rescued, x)
+	c.Rescued = keepNewest(KeptSaved, c.Rescued, x)
 	return Result{}
 }
 
-// provesUnacknowledged returns [model.Rescued.IsUnacknowledged]. That can be known only at the
+// provesUnacknowledged returns [model.SavedFile.IsUnacknowledged]. That can be known only at the
 // first return of an old primary: later, somebody else may have written there.
-func (c *Cluster) provesUnacknowledged(x model.Rescued, beforeCrash gtid.Set) bool {
+func (c *Cluster) provesUnacknowledged(x model.SavedFile, beforeCrash gtid.Set) bool {
 	record := c.Records.Of(x.Server)
 	if record.PrimaryChange == nil || !record.PrimaryChange.AwaitsComparison || x.Data.Empty() {
 		return false
@@ -48,9 +48,9 @@ func (c *Cluster) provesUnacknowledged(x model.Rescued, beforeCrash gtid.Set) bo
 	return record.Unconfirmed.Union(beforeCrash).Contains(x.Data)
 }
 
-func (x *ExpireRescues) cluster() string { return x.Cluster }
+func (x *ExpireSaved) cluster() string { return x.Cluster }
 
-func (x *ExpireRescues) change(_ *State, c *Cluster, _ entry) Result {
+func (x *ExpireSaved) change(_ *State, c *Cluster, _ entry) Result {
 	c.Rescued = slices.Clone(c.Rescued)
 	for n := range c.Rescued {
 		c.Rescued[n].Obsolete = c.Rescued[n].Obsolete || slices.Contains(x.Files, c.Rescued[n].File)

@@ -63,7 +63,7 @@ func TestDiscardRestoresVersionedRows(t *testing.T) {
 	if !bytes.Contains(file.Bytes(), []byte("\nDELETE FROM")) {
 		t.Errorf("the file (%+v) lacks the DELETE:\n%s", saved, &file)
 	}
-	done, err := sv.Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+	done, err := sv.Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 	if got := rows(); err != nil || got != want {
 		t.Errorf("the rows are %q and were %q: %+v, %v", got, want, done, err)
 	}
@@ -76,7 +76,7 @@ func TestDiscardRevertsATransactionWithASavepoint(t *testing.T) {
 	s.exec(withSavepoint.commit...)
 	extra := since(t, s.Server, s.base)
 	s.close()
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 	must(t, err)
 	if got := rows(); got != want {
 		t.Errorf("the rows are %q and were %q", got, want)
@@ -127,7 +127,7 @@ func TestDiscardRevertsAnInsertIntoAReferencedTable(t *testing.T) {
 	s.exec("INSERT INTO lab.users VALUES (1)")
 	extra := since(t, s.Server, s.base)
 	s.close()
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 	must(t, err)
 	if got := rows(); got != "" {
 		t.Errorf("the rows are %q", got)
@@ -142,7 +142,7 @@ func TestDiscardRestoresAnInvalidDate(t *testing.T) {
 	s.exec("DELETE FROM lab.dates")
 	extra := since(t, s.Server, s.base)
 	s.close()
-	_, err := servers(t, testConfig()).Discard(testContext(t), Revert{Server: addr(s.Server), Set: extra})
+	_, err := servers(t, testConfig()).Revert(testContext(t), RevertRequest{Server: addr(s.Server), Set: extra})
 	if got := rows(); err != nil || got != want {
 		t.Errorf("the rows are %q and were %q: %v", got, want, err)
 	}
