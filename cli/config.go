@@ -125,8 +125,9 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 	return loaded.For(current.Clusters, &current.Defaults), current, err
 }
 
-// configWithDefaults reads the fleet's configuration for a command that may add a cluster. It refuses
-// a sidecar that sends no defaults, because that one would manage the cluster without checks.
+// configWithDefaults reads the fleet's configuration for a command that may add a cluster. It
+// refuses a sidecar that sends no defaults, because that one would manage the cluster without
+// checks.
 func (f *fleet) configWithDefaults(ctx context.Context) (api.Config, error) {
 	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
 	if err == nil && current.Defaults.Mode == "" {

@@ -26,7 +26,7 @@ const (
 // finish waits, at most for `patience`, until the transactions on a primary have ended, before a
 // planned change sets it read-only. The proxies send new ones only on the connections that sessions
 // keep. It ends these while they are idle, which can take a little longer. Unless the proxies are
-// drained, it also waits for other sessions to become idle.
+// idle, it also waits for other sessions to become idle.
 func (a *actor) finish(ctx context.Context, patience time.Duration, areProxiesIdle bool) error {
 	pinned := a.pinnedSessions(ctx)
 	defer pinned.stop()

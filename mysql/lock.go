@@ -31,7 +31,8 @@ const (
 	resetSession = "SET SESSION lock_wait_timeout=DEFAULT"
 )
 
-// lockedSteps are the steps for which clients can be waiting. They share one session for each server.
+// lockedSteps are the steps for which clients can be waiting. They share one session for each
+// server.
 var lockedSteps = []model.StepKind{model.SetReadOnly, model.StopReceiving, model.ApplyRelayLog, model.CatchUp,
 	model.Detach, model.Promote, model.Repoint, model.SetWritable, model.StartReplica,
 	model.RelaxSyncing, model.RestoreSyncing, model.ConfigureApplier}

@@ -187,8 +187,8 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	return act(ctx, a)
 }
 
-// finishStep closes the session of a step. After one of lockedSteps has succeeded, it keeps a session
-// that has the lock.
+// finishStep closes the session of a step. After one of lockedSteps has succeeded, it keeps a
+// session that has the lock.
 func (s *Servers) finishStep(a *actor, isHeldStep bool) {
 	if !isHeldStep || !a.canReuseSession() {
 		a.session.Close()

@@ -10,8 +10,8 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// updateStoppedByPerson records which threads of a replica a person has stopped. During a recovery, Remora
-// stops threads itself, so only those count that were stopped before.
+// updateStoppedByPerson records which threads of a replica a person has stopped. During a recovery,
+// Remora stops threads itself, so only those count that were stopped before.
 func (c *Cluster) updateStoppedByPerson(s *Server, r *model.Record) {
 	x := s.Channel()
 	switch {

@@ -47,8 +47,8 @@ type Record struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// Undo are the changes that Remora has made on the server for a while.
 	Undo UndoList `json:"undo,omitempty"`
-	// StoppedByPerson are the replication threads that a person has stopped. An applier with an UNTIL condition
-	// counts as stopped.
+	// StoppedByPerson are the replication threads that a person has stopped. An applier with an UNTIL
+	// condition counts as stopped.
 	StoppedByPerson Threads `json:"held,omitzero"`
 	// StartedIdle is true if the server has started without replication, so nobody has stopped it.
 	StartedIdle bool `json:"started_idle,omitempty"`

@@ -352,7 +352,8 @@ var rules = []rule{
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"test/websites sidecar/config"},
 	{pkg: "test/websites", imports: "test/lab"},
-	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/external sidecar/monitor test/fake"},
+	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/agent sidecar/config sidecar/external " +
+		"sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/suites", imports: "test/lab gotest.tools/gotestsum"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},

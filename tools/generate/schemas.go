@@ -64,6 +64,10 @@ var prefixes = map[string]string{"advice": "Advice", "diagnostics": "Doctor", "t
 	"policy": "Policy", "event": "Remora",
 	"access": "Access", "consul": "Consul", "consulhttp": "Consul"}
 
+// schemaNames are the names that differ from those in Go. TypeScript has its own type Record, and
+// clients know a saved file by the name of /v1/rescued.
+var schemaNames = map[string]string{"Record": "ServerRecord", "SavedFile": "Rescued"}
+
 func reflector(comments map[string]string) *jsonschema.Reflector {
 	named := map[string]reflect.Type{}
 	return &jsonschema.Reflector{
@@ -74,9 +78,7 @@ func reflector(comments map[string]string) *jsonschema.Reflector {
 				return ""
 			}
 			name := prefix + strings.TrimPrefix(t.Name(), prefix)
-			if name == "Record" { // TypeScript has a type with this name
-				name = "ServerRecord"
-			}
+			name = cmp.Or(schemaNames[name], name)
 			if other, ok := named[name]; ok && other != t {
 				panic(fmt.Sprintf("%v and %v have the same name in the schema", t, other))
 			}

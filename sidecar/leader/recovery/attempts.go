@@ -145,7 +145,8 @@ func (p *Preparer) awaitChance(ctx context.Context, primary topology.Addr) bool 
 	return false
 }
 
-// attemptPause lets all proxies hold writes. It returns what has not finished in time; empty: nothing.
+// attemptPause lets all proxies hold writes. It returns what has not finished in time; empty:
+// nothing.
 func (p *Preparer) attemptPause(ctx context.Context, primary topology.Addr, length time.Duration) (why string) {
 	until := time.Now().Add(length)
 	hold := peer.Hold{ID: rand.Text(), Epoch: p.Raft.State().Clusters[p.Cluster].Desired().Epoch,
