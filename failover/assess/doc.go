@@ -61,7 +61,7 @@
 //   - When will it have applied its relay log? Server.ApplyTime
 //   - May it apply without syncing? Cluster.MayRelax
 //   - Can it serve reads? Cluster.Serves
-//   - What has a person set on it? Record.StoppedByPerson, failover/assess/updates_settings.go
+//   - What has a person set on it? Record.Held, failover/assess/updates_settings.go
 //   - Do its scheduled events fit its role? Cluster.EventsLeft
 //   - Can the cluster do without it? operation.refuseDrain
 //   - Which server of the upstream is the source? Cluster.UpstreamSource

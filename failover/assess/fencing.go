@@ -128,7 +128,7 @@ func (c *Cluster) CanReturn(s *Server) bool {
 	if s.IsSemiSyncReplica() {
 		return true
 	}
-	return s.CanAcknowledge() && !s.Record.StoppedByPerson.Receiver
+	return s.CanAcknowledge() && !s.Record.Held.Receiver
 }
 
 // HasLeft reports whether a server certainly no longer receives from the old primary, under any

@@ -70,7 +70,7 @@ func (c *Cluster) mayBeUnrecognized(s, source *Server) bool {
 	if source == c.Primary && c.Policy.Durability == policy.SemiSync {
 		return r.Acks.May && r.Acks.Until == nil
 	}
-	return x != nil && !r.StoppedByPerson.Receiver
+	return x != nil && !r.Held.Receiver
 }
 
 // acknowledgingOutsiders counts the semi-sync clients in the last reading of the primary that are

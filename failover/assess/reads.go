@@ -132,7 +132,7 @@ func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 func (c *Cluster) LastResort(writer topology.Addr) []*Server {
 	return xslices.Filter(c.Servers, func(s *Server) bool {
 		isInService := s.Fresh() && s.Addr != writer && !c.isWithdrawn(s) && !s.IsDelayed()
-		return isInService && c.isUsable(s, writer) && !s.CannotApply() && !s.Record.StoppedByPerson.Applier
+		return isInService && c.isUsable(s, writer) && !s.CannotApply() && !s.Record.Held.Applier
 	})
 }
 

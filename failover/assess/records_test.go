@@ -214,7 +214,7 @@ func TestAServerThatStartsWithoutReplicationIsNotStoppedByAPerson(t *testing.T) 
 	b.Inst("b").State.Boot = "second"
 	b.Ledger(scene.At("b"), func(r *model.Record) { r.BootID = "first" })
 	for range 2 { // also after the ledger knows the new run
-		if held := b.Assessed().Record(scene.At("b")).StoppedByPerson; held.Any() {
+		if held := b.Assessed().Record(scene.At("b")).Held; held.Any() {
 			t.Fatalf("%+v", held)
 		}
 		b.Case.Records = scene.RecordsAfter(&b.Case)

@@ -208,7 +208,7 @@ func (s *Server) IsLeftAlone() bool { return s.state.IsUnmanaged() || s.Record.C
 
 // MayBeMoved reports whether a failover may change the source of the server without anybody's
 // consent.
-func (s *Server) MayBeMoved() bool { return !s.IsLeftAlone() && !s.Record.StoppedByPerson.Any() }
+func (s *Server) MayBeMoved() bool { return !s.IsLeftAlone() && !s.Record.Held.Any() }
 
 // IsDelayed reports whether a replica has a configured delay.
 func (s *Server) IsDelayed() bool { return s.IsReplica() && s.Channel().Delay > 0 }

@@ -52,7 +52,7 @@ func (c *Cluster) updateRecords() {
 }
 
 func (c *Cluster) updatePrimary(r *model.Record) {
-	r.Acks, r.Source, r.StoppedByPerson, r.StartedIdle = model.Acks{}, "", model.Threads{}, false
+	r.Acks, r.Source, r.Held, r.StartedIdle = model.Acks{}, "", model.Threads{}, false
 	r.RestartedAsPrimary = r.RestartedAsPrimary || c.Primary.Restarted
 	r.WasDetached = r.WasDetached && !c.isDetachmentSettled(r)
 	if c.Primary.Fresh() && c.Primary.IsWritableOrTop() {

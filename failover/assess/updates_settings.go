@@ -18,7 +18,7 @@ func (c *Cluster) updateStoppedByPerson(s *Server, r *model.Record) {
 	case !s.Fresh():
 		return
 	case x == nil || s.MultiSource():
-		r.StoppedByPerson, r.StartedIdle = model.Threads{}, false
+		r.Held, r.StartedIdle = model.Threads{}, false
 		return
 	}
 	r.StartedIdle = (r.StartedIdle || s.Restarted) && x.IO == topology.ThreadNo && x.SQL == topology.ThreadNo
@@ -28,12 +28,12 @@ func (c *Cluster) updateStoppedByPerson(s *Server, r *model.Record) {
 	}
 	isManual := r.Manual.IsSuspended() || (!r.StartedIdle && c.respectsStop(s))
 	stopped := stoppedThreads(x).Without(r.Undo.StoppedOn(x.Name))
-	r.StoppedByPerson = model.Threads{
-		Receiver: stopped.Receiver && (isManual || r.StoppedByPerson.Receiver || before.Receiver),
-		Applier:  stopped.Applier && (isManual || r.StoppedByPerson.Applier || before.Applier),
+	r.Held = model.Threads{
+		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),
+		Applier:  stopped.Applier && (isManual || r.Held.Applier || before.Applier),
 	}
 	if x.HasUntil { // a person has told the applier where to stop
-		r.StoppedByPerson.Applier = true
+		r.Held.Applier = true
 	}
 }
 

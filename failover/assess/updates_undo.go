@@ -59,7 +59,7 @@ func (c *Cluster) isManualSettingRestored(s *Server, kind model.UndoKind) bool {
 			return true
 		}
 		isApplierStopped := stoppedThreads(x).Applier || x.HasUntil
-		return s.Record.StoppedByPerson.Applier && !isApplierStopped // a person who starts the applier wants replication
+		return s.Record.Held.Applier && !isApplierStopped // a person who starts the applier wants replication
 	case model.RemovedDelay:
 		return s == c.Primary || s.IsDelayed()
 	}

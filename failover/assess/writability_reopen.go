@@ -51,7 +51,7 @@ func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 		return reason.Newf("%s does not have the semi-sync plugin", c.PrimaryAddr)
 	}
 	able := xslices.Filter(c.Servers, func(s *Server) bool {
-		canReceive := s != c.Primary && s.Fresh() && !s.Record.StoppedByPerson.Receiver
+		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
 	if len(able) < c.WaitCount(c.Primary) {

@@ -21,7 +21,7 @@ func (k *check) refuseStoppedByPerson() *model.Refusal {
 // receiver keeps a receiver stopped unless commits need it. A repair may still give it a new
 // source. Otherwise it would fetch the lost transactions of an old primary when it is started.
 func (k *check) receiver() (*reason.Reason, *model.Refusal) {
-	if !k.server.Record.StoppedByPerson.Receiver {
+	if !k.server.Record.Held.Receiver {
 		return nil, nil
 	}
 	message := fmt.Sprintf("starts the IO thread on %s, which was stopped manually", k.step.Target)
@@ -42,7 +42,7 @@ func (k *check) receiver() (*reason.Reason, *model.Refusal) {
 func (k *check) applier() (*reason.Reason, *model.Refusal) {
 	s := k.server
 	switch {
-	case !s.Record.StoppedByPerson.Applier:
+	case !s.Record.Held.Applier:
 		return nil, nil
 	case k.IsPromotionOrCommand:
 		return reason.Newf("starts the SQL thread on %s, which was stopped manually", s.Addr), nil
@@ -142,7 +142,7 @@ func (k *check) applierRestart() (*reason.Reason, *model.Refusal) {
 	message := reason.Newf("restarts the SQL thread on %s", s.Addr)
 	other, isOtherStopped := xslices.Find(k.Servers, func(o *assess.Server) bool { return o.InterruptedChannel() != nil })
 	switch {
-	case s.Record.StoppedByPerson.Any():
+	case s.Record.Held.Any():
 		return message, k.refuseStoppedByPerson()
 	case !k.Primary.Fresh() || !s.Replicates() || !s.Receives(k.SourceOf(s.Addr)):
 		return message, model.RefuseServer(k.step.Target, "last_copy", "%s is not replicating from a running primary", k.step.Target).

@@ -59,7 +59,7 @@ func (c Change) ToRecord(step *Step, r *Record, in *Intent) Change {
 		c.RemovesDelay = 0
 	} else {
 		known := r.Undo.ManualSettings().Stopped.With(r.Undo.Earlier(StoppedThreads).Running)
-		held = in.SettingsOf(step.Target).Stopped.With(r.StoppedByPerson).Without(known)
+		held = in.SettingsOf(step.Target).Stopped.With(r.Held).Without(known)
 	}
 	c.StartsReceiver = c.StartsReceiver && held.Receiver
 	if c.Channel != topology.UpstreamChannel && step.Kind != FollowUpstream {
@@ -82,7 +82,7 @@ func (r *Record) Note(c Change, now time.Time) {
 	}
 	if c.Stops.Any() {
 		add(StoppedThreads, EarlierState{Channel: c.Channel, Running: c.Stops.With(r.Undo.StoppedOn(c.Channel))})
-		r.StoppedByPerson = r.StoppedByPerson.Without(c.Stops)
+		r.Held = r.Held.Without(c.Stops)
 	}
 	if c.HasResumed {
 		r.Undo = r.Undo.Without(StoppedThreads)

@@ -47,9 +47,9 @@ type Record struct {
 	Source topology.Addr `json:"source,omitempty"`
 	// Undo are the changes that Remora has made on the server for a while.
 	Undo UndoList `json:"undo,omitempty"`
-	// StoppedByPerson are the replication threads that a person has stopped. An applier with an UNTIL
-	// condition counts as stopped.
-	StoppedByPerson Threads `json:"held,omitzero"`
+	// Held are the replication threads that a person has stopped. An applier with an UNTIL condition
+	// counts as stopped.
+	Held Threads `json:"held,omitzero"`
 	// StartedIdle is true if the server has started without replication, so nobody has stopped it.
 	StartedIdle bool `json:"started_idle,omitempty"`
 	// UnsafeStart is set if the present run of the server began with unsafe settings.
@@ -273,13 +273,13 @@ func (l Records) AfterRecovery(rec *Recovery) Records {
 		})
 	}
 	for _, s := range in.Settings { // the next reading shows which of them have changed
-		l = l.With(s.Server, func(r *Record) { r.StoppedByPerson = s.Settings.Stopped })
+		l = l.With(s.Server, func(r *Record) { r.Held = s.Settings.Stopped })
 	}
 	if rec.Outcome == RolledBack && !in.SettingsOf(in.To).AllowsAdminWrites {
 		l = l.With(in.To, func(r *Record) { r.Undo = r.Undo.With(Undo{Kind: AllowedAdminWrites, By: in.ID}) })
 	}
 	l = l.With(rec.To, func(r *Record) {
-		r.Unconfirmed, r.StoppedByPerson = gtid.Set{}, Threads{}
+		r.Unconfirmed, r.Held = gtid.Set{}, Threads{}
 		r.Undo = r.Undo.Without(StoppedInRecovery, StartedReceiver, RemovedDelay, DisabledSemiSync)
 		if in.SettingsOf(in.From).SemiSync {
 			r.Undo = r.Undo.With(Undo{Kind: DisabledSemiSync, By: in.ID})

@@ -217,7 +217,7 @@ func (t *decider) drain() Action {
 	a := t.enter(model.PhaseDraining)
 	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
 		a.Change.Drain = &model.Downtime{Server: t.server.Addr, By: t.op.By, Operation: t.op.ID,
-			Reason: t.drainReason(), WasStopped: t.server.Record.StoppedByPerson.Any()}
+			Reason: t.drainReason(), WasStopped: t.server.Record.Held.Any()}
 	}
 	return a
 }
@@ -330,7 +330,7 @@ func wasStoppedBefore(s *assess.Server, drain *model.Downtime) bool {
 	if drain != nil {
 		return drain.WasStopped
 	}
-	return s.Record.StoppedByPerson.Any()
+	return s.Record.Held.Any()
 }
 
 func (t *decider) starting() Action {

@@ -180,7 +180,7 @@ func (s *site) execute(step model.Step) {
 	case act == model.LeaveUpstream:
 		st.Upstream = nil
 	case act == model.SaveErrant:
-		s.commit(ledger.Command{RecordSaved: &ledger.RecordSaved{Cluster: "main", Rescued: model.SavedFile{Server: step.Target,
+		s.commit(ledger.Command{Rescue: &ledger.RecordSaved{Cluster: "main", Rescued: model.SavedFile{Server: step.Target,
 			Set: step.Until, Node: "n", File: "f.binlog.sql", Transactions: 1, Changes: 1}}})
 	case act == model.Revert:
 		st.Executed = st.Executed.Subtract(step.Until)

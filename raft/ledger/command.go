@@ -54,8 +54,8 @@ type Command struct {
 	NoteCommit      *NoteCommit      `json:"note_commit,omitempty" action:"record the first commit"`
 	NoteShutdown    *NoteShutdown    `json:"note_shutdown,omitzero" action:"record the shutdown" feature:"shutdown"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
-	RecordSaved     *RecordSaved     `json:"rescue,omitempty" action:"record saved transactions"`
-	ExpireSaved     *ExpireSaved     `json:"expire_rescues,omitempty" action:"expire saved transactions"`
+	Rescue          *RecordSaved     `json:"rescue,omitempty" action:"record saved transactions"`
+	ExpireRescues   *ExpireSaved     `json:"expire_rescues,omitempty" action:"expire saved transactions"`
 	RecordHook      *RecordHook      `json:"record_hook,omitempty" action:"record the hook"`
 	NoteHookRun     *NoteHookRun     `json:"note_hook_run,omitempty" action:"record the run of the hook"`
 	AddToken        *AddToken        `json:"add_token,omitempty" action:"create the token"`

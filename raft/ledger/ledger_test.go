@@ -116,9 +116,9 @@ func command(id string, at time.Time, op any) Command {
 	case *Acknowledge:
 		cmd.Acknowledge = op
 	case *ExpireSaved:
-		cmd.ExpireSaved = op
+		cmd.ExpireRescues = op
 	case *RecordSaved:
-		cmd.RecordSaved = op
+		cmd.Rescue = op
 	case *SetDowntime:
 		cmd.SetDowntime = op
 	case *Decline:

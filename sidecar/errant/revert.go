@@ -14,8 +14,7 @@ import (
 // TryRevert checks whether the transactions of a step can be reverted, and changes nothing.
 func (s *Steps) TryRevert(ctx context.Context, step model.Step) (mysql.RevertResult, error) {
 	return s.Servers.Revert(ctx, mysql.RevertRequest{Server: step.Target, Set: step.Until,
-		FormerReplicas: step.Limits.FormerReplicas,
-		Primary: s.primary(), IsDry: true, Earlier: s.lastRevert(step)})
+		FormerReplicas: step.Limits.FormerReplicas, Primary: s.primary(), IsDry: true, Earlier: s.lastRevert(step)})
 }
 
 // Revert reverts the transactions of a step.

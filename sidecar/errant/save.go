@@ -95,7 +95,7 @@ func (s *Steps) Save(ctx context.Context, step model.Step) error {
 	if s.isDuplicate(r) {
 		return errors.Join(os.Remove(r.File), os.Remove(r.EventsFile()))
 	}
-	if _, err = s.Proposer.Commit(ctx, ledger.Command{RecordSaved: record}); err != nil {
+	if _, err = s.Proposer.Commit(ctx, ledger.Command{Rescue: record}); err != nil {
 		return fmt.Errorf("the transactions from %s were saved in %s, but Remora could not record this: %w", step.Target,
 			r.File, err)
 	}

@@ -33,5 +33,5 @@ func (t *Term) expire(ctx context.Context) {
 func (ctl *Controller) expireSaved(ctx context.Context, c *assess.Cluster) bool {
 	files := c.ObsoleteSaved()
 	return len(files) > 0 && ctl.commit(ctx, "cannot update saved transaction list",
-		ledger.Command{ExpireSaved: &ledger.ExpireSaved{Cluster: ctl.cluster, Files: files}})
+		ledger.Command{ExpireRescues: &ledger.ExpireSaved{Cluster: ctl.cluster, Files: files}})
 }

@@ -347,8 +347,7 @@ var rules = []rule{
 	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/answers", imports: "test/lab github.com/go-sql-driver/mysql", tests: "api failover/model test/fleet"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
-	{pkg: "test/archtest", tests: model,
-		tests: "failover/explain/catalogue"},
+	{pkg: "test/archtest", tests: model + "failover/explain/catalogue"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"test/websites sidecar/config"},
 	{pkg: "test/websites", imports: "test/lab"},

@@ -62,7 +62,7 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 // without an error can also have been stopped by Remora, or never have been started.
 func isStoppedByPerson(s *assess.Server) bool {
 	src, _ := s.StoppedChannel()
-	return src != nil && s.Record.StoppedByPerson.Any()
+	return src != nil && s.Record.Held.Any()
 }
 
 // waitOrResume is the action if Remora ends a problem itself, unless the cluster is paused or

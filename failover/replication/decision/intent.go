@@ -125,8 +125,7 @@ func stoppedReplicas(c *assess.Cluster) []topology.Addr {
 func manualSettings(c *assess.Cluster) (list []model.ServerSettings) {
 	for _, server := range c.Servers {
 		s := server.Record.Undo.ManualSettings()
-		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || server.Record.StoppedByPerson.Receiver,
-			Applier: server.Record.StoppedByPerson.Applier}
+		s.Stopped = model.Threads{Receiver: s.Stopped.Receiver || server.Record.Held.Receiver, Applier: server.Record.Held.Applier}
 		s.SemiSync = server == c.Primary && usesOwnSemiSync(c)
 		s.AllowsAdminWrites = server.IsReplica() && !server.IsWritableOrTop() && !server.IsFullyReadOnly()
 		if s != (model.ManualSettings{}) {

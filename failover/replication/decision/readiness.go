@@ -136,7 +136,7 @@ func (x *preflight) tryPlan() {
 // whose applier a failover does not start.
 func (x *preflight) findStoppedAppliers() {
 	for _, s := range x.Acknowledgers(x.PrimaryAddr) {
-		if s.Record.StoppedByPerson.Applier && x.Policy.Durability == policy.SemiSync {
+		if s.Record.Held.Applier && x.Policy.Durability == policy.SemiSync {
 			x.warnings = append(x.warnings, fmt.Sprintf("%s acknowledges commits, but its SQL thread was stopped manually; "+
 				"if only this replica has received the last commit, a failover needs an operator", s.Addr))
 		}

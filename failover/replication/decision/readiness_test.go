@@ -141,7 +141,7 @@ func withBackup(earlier string) *scene.Builder {
 	return ahead(scene.Primary("a").Replica("b", scene.Has("0-1-102", "0-1-90"),
 		scene.Threads(topology.ThreadYes, topology.ThreadNo),
 		scene.With(func(st *topology.State) { st.Recent = gtid.MustParse("0-1-102").Subtract(gtid.MustParse(earlier)) })).
-		Replica("c").SemiSync(1).Ledger(scene.At("b"), func(r *model.Record) { r.StoppedByPerson.Applier = true }))
+		Replica("c").SemiSync(1).Ledger(scene.At("b"), func(r *model.Record) { r.Held.Applier = true }))
 }
 
 func TestWhatPreventsTheNextFailover(t *testing.T) {

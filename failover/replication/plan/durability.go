@@ -129,7 +129,7 @@ func (p *Planner) secureFence() {
 		case ok && (isUrgent || step.Kind != model.Detach):
 			step.BlocksWrites = step.BlocksWrites && isUrgent
 			steps = append(steps, step)
-		case !ok && s.Record.StoppedByPerson.Receiver:
+		case !ok && s.Record.Held.Receiver:
 			steps = append(steps, model.Step{Kind: model.SetSemiSync, Target: s.Addr, Optional: true,
 				SemiSync: &model.SemiSyncPlan{}, Reason: fmt.Sprintf(
 					"%s stays stopped, and must not acknowledge writes from %s when somebody starts it", s.Addr, p.In.From)})

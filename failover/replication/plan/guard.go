@@ -14,7 +14,7 @@ import (
 func (p *Planner) check(step model.Step) (model.Step, *model.Refusal) {
 	s, isTarget := p.Server(step.Target), step.Target == p.target && !p.isRollingBack
 	return guard.Check(p.Cluster, step, guard.Consent{IsPromotionOrCommand: isTarget,
-		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: s != nil && s.Record.StoppedByPerson.Any() &&
+		AcceptsLoss: isTarget && p.In.Waived.Has(model.RuleDurability), MayStartReceiver: s != nil && s.Record.Held.Any() &&
 			p.needsReceiver(s)})
 }
 
@@ -63,7 +63,7 @@ func (p *Planner) needsReceiver(s *assess.Server) bool {
 			continue
 		}
 		// Stopped replicas are started in the order of their addresses.
-		isFirst := !o.Record.StoppedByPerson.Any() || o.Addr < s.Addr
+		isFirst := !o.Record.Held.Any() || o.Addr < s.Addr
 		if isFirst && p.willFollow(o, to) && o.CanAcknowledge() {
 			missing--
 		}

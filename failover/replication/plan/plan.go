@@ -383,7 +383,7 @@ func (p *Planner) wasAheadOfTarget(s *assess.Server, src *assess.Channel) bool {
 
 // staysStopped reports whether the guard lets the recovery neither move nor start a replica.
 func (p *Planner) staysStopped(s *assess.Server) bool {
-	if !s.Record.StoppedByPerson.Any() {
+	if !s.Record.Held.Any() {
 		return false
 	}
 	_, no := p.check(p.repoint(s.Addr, p.target))

@@ -53,7 +53,7 @@ func ReceiveAgain(p *Planner) []model.Step {
 	from := p.Server(p.In.From)
 	for _, s := range xslices.Filter(p.Servers, (*assess.Server).Fresh) {
 		src := s.ChannelTo(p.In.From)
-		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !s.Record.StoppedByPerson.Receiver
+		stopped := src != nil && src.IO == topology.ThreadNo && src.SQLError == "" && !s.Record.Held.Receiver
 		moved := s.Addr != p.In.To && (p.movedTo(s) != "" || p.wasDetached(s))
 		if s.Addr == p.In.From || (!stopped && !moved) {
 			continue

@@ -110,7 +110,7 @@ func (p *Planner) repointOrDetach(s *assess.Server) (model.Step, bool) {
 		step = model.Step{Kind: model.Detach, Target: s.Addr, Reason: fmt.Sprintf("%s cannot follow %s, and must not return to %s",
 			s.Addr, p.target, p.In.From)}
 		_, no := p.check(step)
-		may = no == nil && !s.Record.StoppedByPerson.Any()
+		may = no == nil && !s.Record.Held.Any()
 	}
 	step.Optional, step.BlocksWrites = true, !s.IsDelayed() // BlocksWrites would remove a delay
 	return step, may

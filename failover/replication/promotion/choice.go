@@ -285,7 +285,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 	return func(a, b *Candidate) int {
 		return cmp.Or(assess.FalseFirst(!s.Fits(a), !s.Fits(b)),
 			s.CompareCosts(a, b), assess.FalseFirst(a.Yields, b.Yields),
-			assess.FalseFirst(a.Record.StoppedByPerson.Applier, b.Record.StoppedByPerson.Applier),
+			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsSuspended(), b.Record.Manual.IsSuspended()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
 			assess.FalseFirst(a.hasFault, b.hasFault),

@@ -101,7 +101,7 @@ func (s *selection) serves(donor *Candidate, x *Candidate) bool {
 	if hasFilters || isBelowRecordedFilter(s.Cluster, donor.Server) {
 		return false
 	}
-	isStoppedWithBacklog := donor.Record.StoppedByPerson.Applier && !donor.HasAppliedAll()
+	isStoppedWithBacklog := donor.Record.Held.Applier && !donor.HasAppliedAll()
 	if isStoppedWithBacklog || donor.Refused(model.RuleSQLError) || donor.IsDelayed() {
 		return false
 	}

@@ -36,7 +36,7 @@ func (ch *Choice) wouldLose() {
 			ch.Missing = ch.Missing.Union(rest.Set())
 			if !x.Fresh() {
 				ch.Unread = x.Addr
-			} else if x.Record.StoppedByPerson.Applier {
+			} else if x.Record.Held.Applier {
 				ch.stopped = x.Addr
 			}
 		}

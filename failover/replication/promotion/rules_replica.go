@@ -194,7 +194,7 @@ var replicaRules = []rule{
 		check: "candidate replicates directly", cost: undoesSetting,
 		// The promotion would apply transactions although a person has stopped that.
 		find: func(s *selection, x *Candidate) *reason.Reason {
-			if !x.Record.StoppedByPerson.Applier || s.Request.Target == x.Addr || s.IsBeingPromoted(x.Addr) {
+			if !x.Record.Held.Applier || s.Request.Target == x.Addr || s.IsBeingPromoted(x.Addr) {
 				return nil
 			}
 			hasAllOfPrimary := x.WasRead() && s.Primary.WasRead() && x.HasApplied(s.Primary.Executed)

@@ -46,7 +46,7 @@ func mayRebuild(c *assess.Cluster, s *assess.Server) bool {
 	if awaitsOperator || c.ActiveRejoin(s.Addr) != nil {
 		return false
 	}
-	isStoppedByPerson := s.Record.StoppedByPerson.Any() || s.Record.Manual.IsSuspended()
+	isStoppedByPerson := s.Record.Held.Any() || s.Record.Manual.IsSuspended()
 	if isStoppedByPerson || s.IsDelayed() || c.Downtime(s.Addr) != nil {
 		return false
 	}

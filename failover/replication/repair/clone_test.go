@@ -44,7 +44,7 @@ func TestWhichMembersAreRebuilt(t *testing.T) {
 		"not in a downtime":  {purged().Downtime("c"), ""},
 		"not during a pause": {purged().Paused(time.Hour), ""},
 		"not if stopped": {purged(scene.Threads(topology.ThreadNo, topology.ThreadNo)).
-			Ledger("c:3306", func(r *model.Record) { r.StoppedByPerson.Applier = true }), ""},
+			Ledger("c:3306", func(r *model.Record) { r.Held.Applier = true }), ""},
 		"not beside a copy":   {purged().With(otherCopy(model.OperationRunning)), ""},
 		"not after a failure": {purged().With(otherCopy(model.OperationFailed)), ""},
 		"one at a time":       {purged().Replica("d", refusedPosition), clone},

@@ -67,7 +67,7 @@ func TestARecoveryRestoresOnlyWhatItHasChanged(t *testing.T) {
 	} {
 		b := scene.Primary("a").Replica("b").Replica("c", tt.before).Rule("b", policy.ServerRule{Promotion: policy.Prefer})
 		announce(b.Kill("a").Begin(), model.Repoint, tt.found)
-		if tt.found.Stops.Any() && b.Assessed().Record(scene.At("c")).StoppedByPerson.Any() {
+		if tt.found.Stops.Any() && b.Assessed().Record(scene.At("c")).Held.Any() {
 			t.Errorf("%s: Remora takes its own stop for that of a person", name)
 		}
 		scene.Source(b.Inst("c")).IO, scene.Source(b.Inst("c")).Delay = topology.ThreadYes, 0
