@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Decisions use the records as they are after the current readings. The leader commits the
@@ -24,7 +25,7 @@ func (c *Cluster) Record(a topology.Addr) *model.Record {
 func (c *Cluster) updateRecords() {
 	for _, s := range c.Servers {
 		r := s.Record
-		r.Undo = r.Undo.Filter(func(u model.Undo) bool { return !c.isUndone(s, u) })
+		r.Undo = xslices.Filter(r.Undo, func(u model.Undo) bool { return !c.isUndone(s, u) })
 		c.updateEvents(s)
 		updateTLS(s, r)
 		updateStart(s, r)
@@ -40,7 +41,7 @@ func (c *Cluster) updateRecords() {
 		if s.Fresh() && c.SourceOf(s.Addr) == r.Source {
 			r.Source = ""
 		}
-		c.updateHeld(s, r)
+		c.updateStoppedByPerson(s, r)
 		c.updateErrant(s, r)
 	}
 	if c.Primary != nil {
@@ -166,9 +167,9 @@ func (c *Cluster) NextClaims() (list []model.Claim) {
 	return list
 }
 
-// ObsoleteRescues returns the files of transactions that their server no longer has, for example
-// after a discard. These files say nothing about later transactions with the same GTIDs.
-func (c *Cluster) ObsoleteRescues() (files []string) {
+// ObsoleteSaved returns the files of transactions that their server no longer has, for example
+// after a revert. These files say nothing about later transactions with the same GTIDs.
+func (c *Cluster) ObsoleteSaved() (files []string) {
 	for n := range c.Rescued {
 		r := &c.Rescued[n]
 		if s := c.Server(r.Server); !r.Obsolete && s.Fresh() && s.ReadAt.After(r.At) &&

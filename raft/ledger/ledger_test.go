@@ -115,9 +115,9 @@ func command(id string, at time.Time, op any) Command {
 		cmd.Conclude = op
 	case *Acknowledge:
 		cmd.Acknowledge = op
-	case *ExpireRescues:
+	case *ExpireSaved:
 		cmd.ExpireRescues = op
-	case *Rescue:
+	case *RecordSaved:
 		cmd.Rescue = op
 	case *SetDowntime:
 		cmd.SetDowntime = op
