@@ -10,9 +10,9 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// updateHeld records which threads of a replica a person has stopped. During a recovery, Remora
-// stops threads itself, so only those count that were stopped before.
-func (c *Cluster) updateHeld(s *Server, r *model.Record) {
+// updateStoppedByPerson records which threads of a replica a person has stopped. During a recovery,
+// Remora stops threads itself, so only those count that were stopped before.
+func (c *Cluster) updateStoppedByPerson(s *Server, r *model.Record) {
 	x := s.Channel()
 	switch {
 	case !s.Fresh():
@@ -26,7 +26,7 @@ func (c *Cluster) updateHeld(s *Server, r *model.Record) {
 	if c.Intent != nil {
 		before = c.Intent.SettingsOf(s.Addr).Stopped
 	}
-	isManual := r.Manual.IsHold() || (!r.StartedIdle && c.respectsStop(s))
+	isManual := r.Manual.IsSuspended() || (!r.StartedIdle && c.respectsStop(s))
 	stopped := stoppedThreads(x).Without(r.Undo.StoppedOn(x.Name))
 	r.Held = model.Threads{
 		Receiver: stopped.Receiver && (isManual || r.Held.Receiver || before.Receiver),

@@ -79,8 +79,7 @@ var rules = []rule{
 		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
-		"failover/explain/catalogue"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -198,7 +197,7 @@ var rules = []rule{
 			"sidecar/lease sidecar/proxy sidecar/reporting sidecar/router"},
 	{pkg: "sidecar/requests",
 		imports: model + "api api/diagnostics api/event doctor httpapi/peer httpapi/server internal/async mysql mysql/session " +
-			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/rescue " +
+			"raft/ledger sidecar/checkup sidecar/config sidecar/events sidecar/leader sidecar/member sidecar/errant " +
 			"sidecar/status"},
 	{pkg: "sidecar/member",
 		imports: model + "api internal/async raft/consensus raft/ledger sidecar/config sidecar/external sidecar/greeter " +
@@ -253,7 +252,7 @@ var rules = []rule{
 		tests:   "failover/model/gtid test/fake",
 	},
 	{
-		pkg: "sidecar/rescue",
+		pkg: "sidecar/errant",
 		imports: "failover/model failover/model/gtid failover/model/phrase failover/model/topology internal/atomicfile " +
 			"internal/host mysql raft/consensus raft/ledger sidecar/config",
 	},
@@ -287,7 +286,7 @@ var rules = []rule{
 			"failover/kind failover/standby internal/async internal/sample " +
 			"internal/atomicfile raft/consensus doctor internal/hooks internal/host " +
 			"raft/ledger raft/membership internal/metric mysql httpapi/peer sidecar/config " +
-			"sidecar/events sidecar/preflight sidecar/rescue sidecar/leader/cloning sidecar/leader/discovery " +
+			"sidecar/events sidecar/preflight sidecar/errant sidecar/leader/cloning sidecar/leader/discovery " +
 			"sidecar/leader/heartbeat sidecar/leader/history sidecar/leader/hookrun sidecar/leader/recovery " +
 			"sidecar/leader/runner sidecar/leader/survey " +
 			"sidecar/reporting sidecar/lease sidecar/monitor sidecar/overview sidecar/publish " +
@@ -347,12 +346,12 @@ var rules = []rule{
 	{pkg: "test/waits", tests: "api failover/model test/fleet test/lab github.com/go-sql-driver/mysql"},
 	{pkg: "test/answers", imports: "test/lab github.com/go-sql-driver/mysql", tests: "api failover/model test/fleet"},
 	{pkg: "test/applications", imports: "test/fleet test/lab github.com/go-sql-driver/mysql"},
-	{pkg: "test/archtest", tests: model,
-		tests: "failover/explain/catalogue"},
+	{pkg: "test/archtest", tests: model + "failover/explain/catalogue"},
 	{pkg: "test/bench", imports: model + "test/applications test/fleet test/hostile test/lab test/scale " +
 		"test/websites sidecar/config"},
 	{pkg: "test/websites", imports: "test/lab"},
-	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/config sidecar/external sidecar/monitor test/fake"},
+	{pkg: "test/cmd/agents", imports: "failover/model/topology sidecar sidecar/agent sidecar/config sidecar/external " +
+		"sidecar/monitor test/fake"},
 	{pkg: "test/cmd/bench", imports: "test/bench test/lab"},
 	{pkg: "test/cmd/suites", imports: "test/lab gotest.tools/gotestsum"},
 	{pkg: "test/demo", imports: "test/fleet test/lab golang.org/x/term"},

@@ -37,7 +37,7 @@ func (ch *Choice) wouldLose() {
 			if !x.Fresh() {
 				ch.Unread = x.Addr
 			} else if x.Record.Held.Applier {
-				ch.held = x.Addr
+				ch.stopped = x.Addr
 			}
 		}
 	}
