@@ -1,6 +1,5 @@
 # Remora reverts its own heartbeats that no replica has received, so the old primary rejoins by
 # itself.
-environment: {nodes: 3}
 steps:
   - idle
   - expect-same-rows replicas

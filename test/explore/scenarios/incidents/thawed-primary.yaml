@@ -1,6 +1,6 @@
 # A frozen primary still acts as the primary when it continues. No proxy may send it a write. It has
 # nothing that the new primary lacks, so it rejoins.
-environment: {semi_sync: true, nodes: 3, appliers: 4}
+environment: {semi_sync: true, appliers: 4}
 steps:
   - idle # a thawed server executes what clients had sent
   - freeze db0
