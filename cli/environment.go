@@ -6,16 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/remora-ha/remora/httpapi/access"
 	"github.com/remora-ha/remora/internal/envfile"
 	"github.com/remora-ha/remora/internal/textfile"
 	"github.com/remora-ha/remora/sidecar/config"
 )
-
-// credentials is the directory in which systemd provides secrets to running services.
-const credentials = "/run/credentials/"
 
 // loadSecrets sets the environment variables from the file `secrets` in the directory of the
 // configuration. It does not replace variables that are already set. It sets them even if the file
@@ -64,21 +60,21 @@ func loadConfig(file string) (config.Config, error) {
 }
 
 // withAdvice adds the solution to an error about secrets that the user cannot read.
-func withAdvice(err error, config string, secretsError error) error {
-	switch text := err.Error(); {
-	case strings.Contains(text, credentials):
+func withAdvice(err error, file string, secretsError error) error {
+	switch lacksVariable := errors.Is(err, config.ErrNoVariable); {
+	case errors.Is(err, config.ErrCredential):
 		return fmt.Errorf("%w\nonly root and the running service can read the files in %s; start remora.service and use "+
-			"sudo", err, credentials)
-	case isInvalid(secretsError) && strings.Contains(text, "environment variable"):
+			"sudo", err, config.Credentials)
+	case isInvalid(secretsError) && lacksVariable:
 		return errors.Join(err, secretsError)
-	case secretsError != nil && strings.Contains(text, "environment variable"):
+	case secretsError != nil && lacksVariable:
 		return fmt.Errorf("%w\n"+
 			"Remora reads environment variables from %s, but you cannot read that file; use "+
-			"sudo", err, secretsBeside(config))
-	case strings.Contains(text, "environment variable"):
+			"sudo", err, secretsBeside(file))
+	case lacksVariable:
 		return fmt.Errorf("%w\n"+
 			"set each missing variable in your shell, or add it to %s as a NAME=VALUE line", err,
-			secretsBeside(config))
+			secretsBeside(file))
 	}
 	return err
 }

@@ -29,6 +29,9 @@ type Refusal struct {
 	Effect string `json:"effect,omitempty"`
 	// Action is Remedy as an action, if it has a kind of its own. Only the leader uses it.
 	Action *advice.Action `json:"-"`
+	// Step and Page are the two parts of a Remedy that refers to the manual. Only the leader uses
+	// them.
+	Step, Page string `json:"-"`
 	// AdvisesCommand is true if Remedy advises the command that the rule has for a server. Only the
 	// leader uses it.
 	AdvisesCommand bool `json:"-"`
@@ -47,6 +50,15 @@ func RefuseServer(server topology.Addr, rule, format string, args ...any) *Refus
 // Advising sets the remedy of the refusal, and returns the refusal.
 func (r *Refusal) Advising(format string, args ...any) *Refusal {
 	r.Remedy = fmt.Sprintf(format, args...)
+	return r
+}
+
+// Seeing appends a page of the manual to the remedy, unless it is empty, and returns the refusal.
+func (r *Refusal) Seeing(page string) *Refusal {
+	if page != "" {
+		r.Step, r.Page = r.Remedy+".", page
+		r.Remedy = r.Step + " See " + page
+	}
 	return r
 }
 

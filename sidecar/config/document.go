@@ -22,7 +22,8 @@ type document struct {
 	hasRepeatedKey bool
 
 	problems []problem
-	omitted  int // the number of further problems
+	causes   []error // the errors that problems quote
+	omitted  int     // the number of further problems
 }
 
 type problem struct {
@@ -56,6 +57,11 @@ func (c *document) report(path, format string, args ...any) {
 		return
 	}
 	c.add(lineOf(c.root, path), "%s: %s", path, fmt.Sprintf(format, args...))
+	for _, arg := range args {
+		if cause, isError := arg.(error); isError {
+			c.causes = append(c.causes, cause)
+		}
+	}
 }
 
 // err returns one error with a line for each problem, in the order of the file. It returns nil if
@@ -66,7 +72,10 @@ func (c *document) err() error {
 	if c.omitted > 0 {
 		errs = append(errs, fmt.Errorf("%s: further errors: %d", c.file, c.omitted))
 	}
-	return errors.Join(errs...)
+	if len(errs) == 0 {
+		return nil
+	}
+	return &explained{errors.Join(errs...).Error(), errors.Join(c.causes...)}
 }
 
 // entries returns the keys and the values of a map.

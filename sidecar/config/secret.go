@@ -36,6 +36,9 @@ func (s Secret) Read() (string, error) {
 		if errors.Is(err, fs.ErrPermission) {
 			err = fmt.Errorf("%w; to let Remora's user read the file, run: %s", err, LetRemoraRead(s.File))
 		}
+		if err != nil && strings.HasPrefix(s.File, Credentials) {
+			err = &explained{err.Error(), errors.Join(err, ErrCredential)}
+		}
 		if err != nil {
 			return "", err
 		}
@@ -47,10 +50,10 @@ func (s Secret) Read() (string, error) {
 	case s.Env != "":
 		v, ok := os.LookupEnv(s.Env)
 		if !ok {
-			return "", fmt.Errorf("environment variable %s is not set", s.Env)
+			return "", &explained{fmt.Sprintf("environment variable %s is not set", s.Env), ErrNoVariable}
 		}
 		if v == "" {
-			return "", fmt.Errorf("environment variable %s is empty", s.Env)
+			return "", &explained{fmt.Sprintf("environment variable %s is empty", s.Env), ErrNoVariable}
 		}
 		return v, nil
 	default:
@@ -114,3 +117,21 @@ func validateSecretFiles(files map[string]string, report reportFunc) {
 		}
 	}
 }
+
+// Credentials is the directory in which systemd provides secrets to running services.
+const Credentials = "/run/credentials/"
+
+// The causes for which a command adds advice to an error.
+var (
+	ErrNoVariable = errors.New("the environment variable of a secret has no value")
+	ErrCredential = errors.New("a credential of systemd cannot be read")
+)
+
+// explained is an error with its own text, in which [errors.Is] still finds the cause.
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e *explained) Error() string { return e.text }
+func (e *explained) Unwrap() error { return e.cause }

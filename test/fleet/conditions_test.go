@@ -331,7 +331,8 @@ func (x *conditionLab) awaitRisk(code string) (risk model.Risk) {
 	eventually(x.t, x.ctx, "the risk "+code, func() (ok bool, text string) {
 		c, _ := state(x.ctx, x.f)
 		risk, ok = xslices.Find(c.Readiness.Risks, func(r model.Risk) bool {
-			// A doubt counts only on the future primary, whose comparison can end after that of another replica.
+			// A doubt counts only on the future primary, whose comparison can end after that of another
+			// replica.
 			counts := code != condition.Doubted || r.Server == c.Readiness.Target
 			return r.Condition == code && !r.IsAccepted && counts
 		})

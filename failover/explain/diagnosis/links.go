@@ -1,8 +1,6 @@
 package diagnosis
 
 import (
-	"strings"
-
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/catalogue"
 	"github.com/remora-ha/remora/failover/model"
@@ -47,8 +45,8 @@ func ExplainRefusal(no model.Refusal) advice.Action {
 	if no.Subject != "" {
 		a.Servers = []topology.Addr{no.Subject}
 	}
-	if step, page, isLink := strings.Cut(no.Remedy, " See docs/"); isLink {
-		return a.Saying("%s", step).Seeing("docs/" + strings.TrimSuffix(page, "."))
+	if no.Page != "" {
+		return a.Saying("%s", no.Step).Seeing(no.Page)
 	}
 	if subject := catalogue.OfRule(no.Rule); subject.Rule != "" {
 		return a.Explaining(no.Rule, subject.Anchor())

@@ -1,7 +1,6 @@
 package promotion
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/remora-ha/remora/failover/assess"
@@ -19,8 +18,10 @@ type rule struct {
 	cost  cost // of a waiver; it ranks the candidates of a forced request
 	// find returns the sentence of the refusal; nil: the rule allows the promotion.
 	find func(s *selection, x *Candidate) *reason.Reason
+	// page is the part of the manual to which Remedy refers; it can be empty.
+	page string
 	// remedy returns what helps if Remedy would not; it can be nil or empty.
-	remedy func(s *selection, x *Candidate) string
+	remedy func(s *selection, x *Candidate) (text, page string)
 }
 
 // rules are all reasons why a server cannot become primary. Decisions and dry runs use them, and
@@ -29,7 +30,10 @@ var rules = slices.Concat(replicaRules, excludedRules, dataRules, serviceRules, 
 
 // Problems returns the entries of the rules for the catalogue.
 func Problems() []model.Problem {
-	return xslices.Map(rules, func(r rule) model.Problem { return r.Problem })
+	return xslices.Map(rules, func(r rule) model.Problem {
+		r.Remedy += phrase.When(r.page != "", " See %s.", r.page)
+		return r.Problem
+	})
 }
 
 // ruleOf returns the rule with a code; the zero value if there is none.
@@ -64,18 +68,23 @@ func (s *selection) refusalsOf(x *Candidate, p phase) []model.Refusal {
 			continue
 		}
 		if sentence := r.find(s, x); sentence != nil {
-			var special string
-			if r.remedy != nil {
-				special = r.remedy(s, x)
-			}
-			list = append(list, model.Refusal{
-				Rule: r.Rule, Subject: x.Addr, Message: sentence.String(), Overridable: r.IsWaivable,
-				Remedy:         model.WithNames(cmp.Or(special, phrase.Clause(r.Remedy)), s.Snapshot.Cluster, x.Addr),
-				AdvisesCommand: special == "",
-			})
+			list = append(list, s.refusalOf(&r, x, sentence))
 		}
 	}
 	return list
+}
+
+func (s *selection) refusalOf(r *rule, x *Candidate, why *reason.Reason) model.Refusal {
+	no := model.Refusal{Rule: r.Rule, Subject: x.Addr, Message: why.String(), Overridable: r.IsWaivable}
+	var text, page string
+	if r.remedy != nil {
+		text, page = r.remedy(s, x)
+	}
+	if text == "" {
+		text, page, no.AdvisesCommand = phrase.Clause(r.Remedy), r.page, true
+	}
+	no.Remedy = model.WithNames(text, s.Snapshot.Cluster, x.Addr)
+	return *no.Seeing(page)
 }
 
 // Violation returns the reason why a server violates a rule, whether it is a candidate or not; nil

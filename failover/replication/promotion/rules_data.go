@@ -22,21 +22,22 @@ var dataRules = []rule{
 				"--to` or `remora switchover --force --to`.",
 			Remedy: "Review the errant transactions first. If Remora has saved them, `remora rescued list` shows them. " +
 				"Then run `remora server rejoin CLUSTER SERVER --discard --dry-run` to see whether they can be reverted. If " +
-				"they cannot, use --clone to replace all data. See docs/on-call/after-failover.md#a-diverged-server.",
+				"they cannot, use --clone to replace all data.",
 			Command: "remora server rejoin CLUSTER SERVER --discard --dry-run",
 			Effect:  errantEffect,
 		},
+		page:  "docs/on-call/after-failover.md#a-diverged-server",
 		check: "no errant transactions", cost: losesRows,
 		find: func(s *selection, x *Candidate) *reason.Reason {
 			return reason.If(!s.Policy.ToleratesErrant() && !x.Errant.Empty(), "%s has %s that primary %s did not write: %s",
 				x.Addr, phrase.Count(x.Errant.Count(), "transaction"), s.PrimaryAddr, assess.ClipSet(x.Errant))
 		},
 		// A forced request must name the server.
-		remedy: func(s *selection, x *Candidate) string {
+		remedy: func(s *selection, x *Candidate) (text, page string) {
 			if !s.Request.Force || s.isNamed(x) {
-				return ""
+				return "", ""
 			}
-			return fmt.Sprintf("choose another server, or name this one with `--to SERVER`. In that case, %s", errantEffect)
+			return fmt.Sprintf("choose another server, or name this one with `--to SERVER`. In that case, %s", errantEffect), ""
 		},
 	},
 	{
@@ -59,11 +60,11 @@ var dataRules = []rule{
 			RefusalTitle: "SUBJECT may be missing rows",
 			Meaning: "The server may be missing rows that the primary has, even though the server's GTID set looks " +
 				"complete. Remora does not route reads to the server and does not promote it.",
-			Remedy: "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data. See " +
-				"docs/on-call/replication.md#missing-rows.",
+			Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone` to replace its data.",
 			Command: "remora server rejoin CLUSTER SERVER --clone",
 			Effect:  "clients do not find the rows that SERVER lacks, and replicas that have them can stop with an error",
 		},
+		page:  "docs/on-call/replication.md#missing-rows",
 		check: "complete data", cost: losesRows,
 		find: func(_ *selection, x *Candidate) *reason.Reason {
 			return x.Integrity.Why(assess.Incomplete)
@@ -78,9 +79,10 @@ var dataRules = []rule{
 				"switchover to it is refused.",
 			Why: "After its promotion, clients would not find rows that they have written.",
 			Remedy: "Clone the server, or compare its rows and run `remora server confirm-data CLUSTER SERVER`. Copy missing " +
-				"tables, or add them to optional_tables in the policy. See docs/on-call/replication.md#a-doubted-server.",
+				"tables, or add them to optional_tables in the policy.",
 			Effect: "clients do not find the rows or tables that SERVER lacks",
 		},
+		page:  "docs/on-call/replication.md#a-doubted-server",
 		check: "complete data", cost: mayLoseDatabase,
 		// This rule refuses only a switchover. In a failover, a doubt lowers the rank.
 		find: func(s *selection, x *Candidate) *reason.Reason {
@@ -155,9 +157,10 @@ var dataRules = []rule{
 			RefusalTitle: "SUBJECT needs binary logs that were purged",
 			Meaning: "A replica needs transactions that are not in the binary logs of the primary. The primary has " +
 				"purged them, or has never logged them.",
-			Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`. See docs/on-call/after-failover.md#clone-a-server.",
+			Remedy:  "Run `remora server rejoin CLUSTER SERVER --clone`.",
 			Command: "remora server rejoin CLUSTER SERVER --clone",
 		},
+		page:  "docs/on-call/after-failover.md#clone-a-server",
 		check: "complete data",
 		find: func(s *selection, x *Candidate) *reason.Reason {
 			if !s.beginsSwitchover() || !s.Primary.Fresh() || !x.Fresh() {

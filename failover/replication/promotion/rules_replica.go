@@ -93,10 +93,10 @@ var replicaRules = []rule{
 			}
 		},
 		// A diverged server must not simply be made a replica.
-		remedy: func(s *selection, x *Candidate) string {
+		remedy: func(s *selection, x *Candidate) (text, page string) {
 			return phrase.When(s.Primary.Fresh() && !x.Errant.Empty(),
 				"run `remora server rejoin %s %s --discard --dry-run` to see whether its errant transactions can be reverted",
-				s.Snapshot.Cluster, x.Addr.ShellWord())
+				s.Snapshot.Cluster, x.Addr.ShellWord()), ""
 		},
 	},
 	{
@@ -105,9 +105,9 @@ var replicaRules = []rule{
 			RefusalTitle: "SUBJECT does not use GTID positioning",
 			Meaning: "A replica does not use GTID positioning. If other replicas use GTID positioning, Remora does not " +
 				"promote this replica.",
-			Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL). " +
-				"See docs/on-call/replication.md#without-gtid.",
+			Remedy: "Configure the replica with MASTER_USE_GTID=slave_pos (MariaDB) or SOURCE_AUTO_POSITION=1 (MySQL).",
 		},
+		page:  "docs/on-call/replication.md#without-gtid",
 		check: "GTID",
 		find: func(s *selection, x *Candidate) *reason.Reason {
 			return reason.If(x.IsReplica() && x.Channel().LacksGTID && !s.MayHaveDisabledGTID(x.Server),
@@ -154,10 +154,10 @@ var replicaRules = []rule{
 			Meaning: "The server replicates from several sources. Remora repoints only the channel that belongs to " +
 				"this cluster, and promotes the server only in a forced recovery.",
 			Remedy: "Before a promotion, remove all replication channels except the one from the primary. If " +
-				"replication stops on this server, repair it manually. See " +
-				"docs/on-call/replication.md#a-replica-with-several-sources.",
+				"replication stops on this server, repair it manually.",
 			Effect: "no server receives the transactions of the other sources any more",
 		},
+		page:  "docs/on-call/replication.md#a-replica-with-several-sources",
 		check: "candidate replicates directly", cost: undoesSetting,
 		find: func(_ *selection, x *Candidate) *reason.Reason {
 			return reason.If(x.MultiSource(),
@@ -171,9 +171,9 @@ var replicaRules = []rule{
 			RefusalTitle: "An error stopped the SQL thread on SUBJECT",
 			Meaning: "An error stopped replication on a replica. Remora restarts replication after temporary errors, " +
 				"but not if the data has diverged.",
-			Remedy: "Fix the error shown by `SHOW REPLICA STATUS`, then start replication. See " +
-				"docs/on-call/replication.md#replication-that-stopped.",
+			Remedy: "Fix the error shown by `SHOW REPLICA STATUS`, then start replication.",
 		},
+		page:  "docs/on-call/replication.md#replication-that-stopped",
 		check: "candidate replicates directly",
 		find: func(_ *selection, x *Candidate) *reason.Reason {
 			if !x.CannotApply() {

@@ -103,25 +103,25 @@ var serviceRules = []rule{
 				x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 		},
 		// A running replica may be unable to replicate from x.
-		remedy: func(s *selection, x *Candidate) string {
+		remedy: func(s *selection, x *Candidate) (text, page string) {
 			for _, o := range s.All {
 				if o != x && s.needsOnlyRevert(o.Server) {
 					return fmt.Sprintf("start %s, or revert the extra transactions of the old primary with `remora server rejoin "+
-						"%s %s --discard`, unless Remora is already doing that", s.PrimaryAddr, s.Snapshot.Cluster, o.Addr.ShellWord())
+						"%s %s --discard`, unless Remora is already doing that", s.PrimaryAddr, s.Snapshot.Cluster, o.Addr.ShellWord()), ""
 				}
 				if o == x || !canBeMoved(s.Cluster, o) {
 					continue
 				}
 				switch why := o.Below(x.Server).Follows().Reason; {
 				case why == assess.Older:
-					return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr)
+					return fmt.Sprintf("upgrade %s first, or promote another replica", o.Addr), ""
 				case why == assess.SameID:
-					return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr)
+					return fmt.Sprintf("give %s a unique server_id, or promote another replica", o.Addr), ""
 				case why == assess.MustApplyFirst && s.couldAcknowledge(o, x):
-					return assess.AdviseApplying(o.Server)
+					return assess.AdviseApplying(o.Server), assess.ApplyFirstPage
 				}
 			}
-			return ""
+			return "", ""
 		},
 	},
 	{

@@ -28,8 +28,8 @@ var usabilityRules = []rule{
 			}
 			return nil
 		},
-		remedy: func(s *selection, x *Candidate) string {
-			return s.WhyStepsFail(x.Server)[0].Remedy
+		remedy: func(s *selection, x *Candidate) (text, page string) {
+			return s.WhyStepsFail(x.Server)[0].Remedy, ""
 		},
 	},
 	{

@@ -106,7 +106,8 @@ func rejoinByGTID(c *assess.Cluster, s *assess.Server, r model.RejoinRequest) ([
 		}
 		return append(steps, cloneStep(c, s, r.Donor)), nil
 	case pair.MustApplyFirst():
-		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).Advising("%s", assess.AdviseApplying(s))
+		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).
+			Advising("%s", assess.AdviseApplying(s)).Seeing(assess.ApplyFirstPage)
 	case pair.DescribeUnavailable() != nil:
 		return nil, model.RefuseServer(s.Addr, "purged", "%s", pair.DescribeUnavailable()).
 			Advising("%s", replaceAllData(c, s)).WithCommand()
