@@ -6052,7 +6052,7 @@ export interface components {
             /** @description Timeout is the time limit. With zero, that of the policy applies. */
             timeout?: string;
         };
-        /** @description Rescued describes the files in which a sidecar has saved errant transactions. */
+        /** @description SavedFile describes the files in which a sidecar has saved errant transactions. */
         Rescued: {
             /** @description Server is the address of the server, as host:port. */
             server: string;
@@ -6783,7 +6783,7 @@ export interface components {
             /** @description Reason describes in a sentence why the step is needed. */
             reason: string;
             /**
-             * @description Until is what Target must have executed for CatchUp. For SaveErrant, Discard and Inject it
+             * @description Until is what Target must have executed for CatchUp. For SaveErrant, Revert and Inject it
              *     contains the transactions concerned, and for ReleaseCommits those that the replicas have.
              *     For Repoint, a replica with an old GTID position continues after them.
              */
