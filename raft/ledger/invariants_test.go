@@ -46,7 +46,7 @@ func missing(executed map[string]int) (never []string) {
 	for f := range command.Fields() {
 		// An upgrade needs a second format, see TestUpgrade. fleet_test.go and saved_test.go have the
 		// others.
-		if f.Type.Kind() == reflect.Pointer && executed[f.Name] == 0 &&
+		if f.Type.Kind() == reflect.Pointer && executed[f.Type.Elem().Name()] == 0 &&
 			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword",
 				"CorrectLoss", "NoteCommit", "NoteShutdown"}, f.Name) {
 			never = append(never, f.Name)
