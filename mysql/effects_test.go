@@ -60,7 +60,7 @@ func functionsByName(t *testing.T) map[string][]*ast.FuncDecl {
 // The guard judges only the effects that a step declares.
 func TestEachActDeclaresWhatItCanDelete(t *testing.T) {
 	functions := functionsByName(t)
-	entries := map[model.StepKind]string{model.Revert: "discard", model.Locate: "Locate",
+	entries := map[model.StepKind]string{model.Revert: "revert", model.Locate: "Locate",
 		model.SaveErrant: "SaveTransactions"}
 	for act, f := range acts {
 		entries[act] = filepath.Ext(runtime.FuncForPC(reflect.ValueOf(f).Pointer()).Name())[1:]
