@@ -157,9 +157,8 @@ func checkInterrupted(t *testing.T, count int, plan func(seed uint64) *interrupt
 
 func (x *interruptedRevert) check(s *caseServer, c workload.Case) (result string) {
 	t := x.t
-	if x.crashes != never {
-		must(t, s.Exec(testContext(t), "SET GLOBAL innodb_flush_log_at_trx_commit=2, local_infile=1"))
-	}
+	// A crash in an earlier case has reset these.
+	must(t, s.Exec(testContext(t), "SET GLOBAL innodb_flush_log_at_trx_commit=2, local_infile=1"))
 	s.setUp(t, c)
 	want, position := s.dump(t), look(t, s.Server).Executed
 	s.work(t, c)
