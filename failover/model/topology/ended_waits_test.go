@@ -32,3 +32,33 @@ func TestAWaitThatEndsWithoutAnAcknowledgementIsRemembered(t *testing.T) {
 		}
 	}
 }
+
+// Remora turns semi-sync on again, so the last reading does not show that it was off.
+func TestCommitsWithoutSemiSyncAreRememberedAfterItIsBack(t *testing.T) {
+	waiting := topology.SemiSync{SourceEnabled: true, SourceActive: true, WaitsWithoutReplicas: true,
+		Timeout: topology.Duration(1000000 * time.Hour)}
+	for name, tt := range map[string]struct {
+		change func(*topology.State)
+		want   string
+	}{
+		"it was disabled":         {func(st *topology.State) { st.SemiSync = topology.SemiSync{} }, "0-1-9"},
+		"it had fallen back":      {func(st *topology.State) { st.SemiSync.SourceActive = false }, "0-1-9"},
+		"it had a timeout":        {func(st *topology.State) { st.SemiSync.Timeout = topology.Duration(time.Second) }, "0-1-9"},
+		"it needed a replica":     {func(st *topology.State) { st.SemiSync.WaitsWithoutReplicas = false }, "0-1-9"},
+		"the server was promoted": {func(st *topology.State) { st.SemiSync, st.ReadOnly = topology.SemiSync{}, true }, ""},
+	} {
+		var h topology.History
+		var last *topology.State
+		at := time.Now()
+		for n, executed := range []string{"0-1-5", "0-1-6", "0-1-9", "0-1-12"} {
+			st := &topology.State{Flavor: "mariadb", Executed: gtid.MustParse(executed), SemiSync: waiting}
+			if n == 1 {
+				tt.change(st)
+			}
+			last = h.Note(st, at.Add(time.Duration(n)*200*time.Millisecond))
+		}
+		if got := last.Released.String(); got != tt.want {
+			t.Errorf("%s: clients may know %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -219,9 +219,10 @@ func (s *State) noteReleased(before *State) {
 	now.IsQuiet = now.Acks == then.Acks
 	// A wait ends a moment after its acknowledgement, so a reading can come between the two.
 	hasEndedAlone := now.Ended != then.Ended && now.IsQuiet && then.IsQuiet
+	committedAtOnce := before.Writable() && !before.SemiSync.WaitsWithoutLimit()
 	switch {
-	case !s.SemiSync.SourceEnabled || s.RestartedSince(before.BootID()):
-	case now.Fallbacks != then.Fallbacks, hasEndedAlone:
+	case !s.SemiSync.WaitsWithoutLimit() || s.RestartedSince(before.BootID()): // the reading itself shows that
+	case now.Fallbacks != then.Fallbacks, hasEndedAlone, committedAtOnce:
 		s.Released = s.Received()
 	default:
 		s.Released = before.Released.Intersect(s.Received())

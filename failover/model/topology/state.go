@@ -100,8 +100,8 @@ type State struct {
 	UnchangedFor Duration `json:"unchanged_for,omitempty"`
 	// Waits are MariaDB's counters of the waits for acknowledgements. They stay in the sidecar.
 	Waits WaitCounters `json:"-"`
-	// Released are the transactions that MariaDB had when a commit may last have returned without an
-	// acknowledgement, as after a KILL.
+	// Released are the transactions that the server had when a commit may last have returned without
+	// an acknowledgement: after a KILL, or while semi-sync was off.
 	Released gtid.Set `json:"released,omitzero" since:"3"`
 	// Unguarded are the transactions that the server had GuardedFor ago. Since then each commit has
 	// waited for acknowledgements, from the same replicas. GuardedFor is 0 if commits do not wait.
