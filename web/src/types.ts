@@ -7891,8 +7891,8 @@ export interface components {
             /** @description UnchangedFor is how long a replica has received no transaction. 0: unknown. */
             unchanged_for?: string;
             /**
-             * @description Released are the transactions that MariaDB had when a commit may last have returned without an
-             *     acknowledgement, as after a KILL.
+             * @description Released are the transactions that the server had when a commit may last have returned without
+             *     an acknowledgement: after a KILL, or while semi-sync was off.
              */
             released?: string;
             /**
