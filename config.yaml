@@ -430,9 +430,10 @@ policy:
   heartbeat:
     # The leader commits a row on the primary at this interval. With 0s, commits are not measured.
     interval: 1s
-    # Remora replaces a primary that commits nothing for this long without a known cause. With 0s,
-    # it never does.
-    failover_after: 30s
+    # Remora replaces a primary that confirms no commit for this long, unless a lock or the load
+    # explains that. A failover that can lose transactions waits at least 30s. With 0s, there is
+    # none.
+    failover_after: 10s
     # This SELECT returns the lag of a replica in seconds. Without it, the heartbeats show the lag.
     lag_query: ""
   # With `automatic`, Remora replaces a dead primary. With `manual`, writes fail until somebody runs

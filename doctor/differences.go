@@ -31,6 +31,8 @@ type difference struct {
 	// nodes lack the user or the rule, or else differ from most others.
 	nodes    []string
 	sentence string
+	// isException is true if the nodes that lack something are not the majority.
+	isException bool
 }
 
 // comparison compares the proxies of one group.
@@ -61,24 +63,44 @@ func compareProxies(proxies []NodeSetup, hostgroups map[string]topology.Hostgrou
 	return found
 }
 
-// MissingUsers returns, by cluster and node, the sorted users that a proxy lacks although another
-// one has them.
-func MissingUsers(proxies []NodeSetup, hostgroups map[string]topology.Hostgroups) map[string]map[string][]string {
-	missing := map[string]map[string][]string{}
+// MissingUsers are the sorted users that proxies lack although another one has them.
+type MissingUsers struct {
+	// Of has them by cluster and node.
+	Of map[string]map[string][]string
+	// Expected has, by node, those that at least half of the proxies have. A user on a minority of
+	// the proxies may just be new.
+	Expected map[string][]string
+	// HasCompleteProxy is true if a proxy lacks no expected user, so that clients can move there.
+	HasCompleteProxy bool
+}
+
+// FindMissingUsers leaves out the users that belong to no cluster.
+func FindMissingUsers(proxies []NodeSetup, hostgroups map[string]topology.Hostgroups) MissingUsers {
+	missing := MissingUsers{Of: map[string]map[string][]string{}, Expected: map[string][]string{}}
 	for _, d := range compareProxies(proxies, hostgroups) {
-		if d.kind != missingUser {
+		if d.kind != missingUser || len(d.clusters) == 0 {
 			continue
 		}
-		for _, cluster := range d.clusters {
-			if missing[cluster] == nil {
-				missing[cluster] = map[string][]string{}
-			}
-			for _, node := range d.nodes {
-				missing[cluster][node] = append(missing[cluster][node], d.name)
-			}
+		for _, node := range d.nodes {
+			missing.add(node, d)
 		}
 	}
+	missing.HasCompleteProxy = slices.ContainsFunc(proxies, func(p NodeSetup) bool {
+		return p.Setup != nil && missing.Expected[p.Node] == nil
+	})
 	return missing
+}
+
+func (m MissingUsers) add(node string, d difference) {
+	for _, cluster := range d.clusters {
+		if m.Of[cluster] == nil {
+			m.Of[cluster] = map[string][]string{}
+		}
+		m.Of[cluster][node] = append(m.Of[cluster][node], d.name)
+	}
+	if d.isException {
+		m.Expected[node] = append(m.Expected[node], d.name)
+	}
 }
 
 // entry is a user or a rule in the setups that have it. Thousands of agents share few setups.
@@ -199,6 +221,7 @@ func (c *comparison) compareExistence(d difference, kind differenceKind, what st
 		}
 	}
 	if len(having) > 0 && len(d.nodes) > 0 {
+		d.isException = len(d.nodes) <= len(having)
 		d.kind, d.sentence = kind, fmt.Sprintf("%s is missing on %s, but exists on %s", what, someNodes(d.nodes),
 			someNodes(xslices.Map(having, func(p NodeSetup) string { return p.Node })))
 		c.found = append(c.found, d)

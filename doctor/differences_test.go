@@ -124,7 +124,7 @@ func TestEachDifferenceIsFound(t *testing.T) {
 		}
 		hasApp := func(p NodeSetup) bool { return p.Users[0].Name == "app" }
 		for _, p := range proxies {
-			isReported := slices.Contains(MissingUsers(proxies, twoClusters)["main"][p.Node], "app")
+			isReported := slices.Contains(FindMissingUsers(proxies, twoClusters).Of["main"][p.Node], "app")
 			if isReported != (!hasApp(p) && slices.ContainsFunc(proxies, hasApp)) {
 				t.Fatalf("seed %d: app is reported as missing on %s: %t", seed, p.Node, isReported)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
@@ -261,17 +262,25 @@ func (s *Servers) TestCommit(ctx context.Context, addr topology.Addr) error {
 	}))
 }
 
-// CheckCommits returns [ErrCannotCommit] if the writes of clients hang on the whole server. locked
-// counts those that have waited seconds for a lock. It only reads, so it finds nothing on an idle
-// server.
-func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error) {
+// ClientWrites is what the process list shows of the writes of clients.
+type ClientWrites struct {
+	// Locked counts those that have waited seconds for a lock.
+	Locked int
+	// Long are those of [model.Heartbeats.LongStatements].
+	Long []model.Load
+}
+
+// CheckCommits returns [ErrCannotCommit] if the writes of clients hang on the whole server. It only
+// reads, so it finds nothing on an idle server.
+func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (found ClientWrites, err error) {
 	err = s.withKeptSession(ctx, addr, func(a *actor) error {
 		list, err := a.processes(ctx, a.session)
 		for _, line := range list {
 			if isSlow(line) && waitsForLock(line) && writeStatement.MatchString(line["Info"]) && !a.isHeartbeat(line) {
-				locked++
+				found.Locked++
 			}
 		}
+		_, found.Long = a.loadIn(xslices.Filter(list, isLongWrite))
 		hangs := func(line sqltext.Row) bool {
 			return isStuckInCommit(line) || isWriteBehindBackup(line)
 		}
@@ -280,7 +289,14 @@ func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (locked 
 		}
 		return err
 	})
-	return locked, err
+	return found, err
+}
+
+// isLongWrite reports whether a client has waited long for a write or a schema change.
+func isLongWrite(line sqltext.Row) bool {
+	age, _ := line.Seconds("Time")
+	isWrite := writeStatement.MatchString(line["Info"]) || slices.Contains(model.SchemaStatements, statementKind(line["Info"]))
+	return isSlow(line) && age.D() >= model.LongStatement && isWrite
 }
 
 // isSlow reports whether a statement has been running for seconds, by its line in the process list.

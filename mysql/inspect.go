@@ -115,13 +115,13 @@ var (
 )
 
 func changesSchema(line sqltext.Row) bool {
-	return slices.Contains(schemaStatements, statementKind(line["Info"])) &&
+	return slices.Contains(model.SchemaStatements, statementKind(line["Info"])) &&
 		strings.Contains(line["State"], "metadata lock")
 }
 
 func describeSession(p process) *model.ServerSession {
 	return &model.ServerSession{ID: p.id, Description: phrase.Clip(p.String(), 200),
-		ChangesSchema: !p.waits && slices.Contains(schemaStatements, statementKind(p.statement))}
+		ChangesSchema: !p.waits && slices.Contains(model.SchemaStatements, statementKind(p.statement))}
 }
 
 func (x *inspection) transaction(line sqltext.Row) sqltext.Row {

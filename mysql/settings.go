@@ -27,13 +27,13 @@ func (a *actor) announceStop(c *dialect.Channel) error {
 }
 
 // announceRestart is announceStop for a step that starts the channel afterwards. c is nil for a new
-// channel.
+// channel, whose threads stay stopped if the step fails.
 func (a *actor) announceRestart(c *dialect.Channel) error {
-	var change model.Change
+	change := model.Change{Stops: model.Threads{Receiver: !a.limits.KeepsReceiver, Applier: true}}
 	if c != nil {
 		change.Channel, change.Stops = c.Channel, model.RunningThreads(&c.Source)
-		change.Stops.Applier = change.Stops.Applier && !a.limits.KeepsApplier
 	}
+	change.Stops.Applier = change.Stops.Applier && !a.limits.KeepsApplier
 	change.StartsReceiver = !change.Stops.Receiver && !a.limits.KeepsReceiver
 	return a.announce(change)
 }

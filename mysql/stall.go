@@ -115,16 +115,15 @@ func (a *actor) loadIn(list sqltext.Result) (model.Reads, []model.Load) {
 		x.Sessions = n
 		load = append(load, x)
 	}
-	isUsual := func(x model.Load) bool { return !slices.Contains(schemaStatements, x.Statement) }
 	slices.SortFunc(load, func(x, y model.Load) int {
-		return cmp.Or(falseFirst(isUsual(x), isUsual(y)), y.Sessions-x.Sessions, cmp.Compare(x.String(), y.String()))
+		return cmp.Or(falseFirst(!x.ChangesSchema(), !y.ChangesSchema()), y.Sessions-x.Sessions,
+			cmp.Compare(x.String(), y.String()))
 	})
 	return reads, load[:min(len(load), shown)]
 }
 
 var (
-	readStatements   = []string{"SELECT", "WITH"}
-	schemaStatements = []string{"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE"}
-	namedStatements  = slices.Concat(readStatements, schemaStatements,
+	readStatements  = []string{"SELECT", "WITH"}
+	namedStatements = slices.Concat(readStatements, model.SchemaStatements,
 		[]string{"INSERT", "UPDATE", "DELETE", "REPLACE", "COMMIT", "CALL", "LOAD", "LOCK", "FLUSH", "SHOW", "DO"})
 )

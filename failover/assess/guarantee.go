@@ -53,14 +53,14 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	return c.whyRiskEndsGuarantee(c.PrimaryAddr)
 }
 
-// mayLackReleasedCommits reports whether a failover is due, and the replicas lack a part of
+// mayLackReleasedCommits reports whether a failover may be due, and the replicas lack a part of
 // [topology.State.Released]. A primary that works sends them at once.
 func (c *Cluster) mayLackReleasedCommits() bool {
 	rest := c.Primary.state.Released
 	for _, r := range c.DirectReplicas {
 		rest = rest.Subtract(r.state.Received())
 	}
-	return !rest.Empty() && c.NeedsFailover()
+	return !rest.Empty() && (c.NeedsFailover() || c.StoppedWrites() != nil)
 }
 
 // WhyProxyEndsWaits names a setting by which a proxy can make the primary confirm a waiting commit.

@@ -154,9 +154,6 @@ func RemedyFor(kind topology.CauseKind) string {
 	}
 }
 
-// lostConnectionAfter is how long a replica may wait for a source that does not list it.
-const lostConnectionAfter = 5 * time.Second
-
 // The findings that report a replica which is not connected to its source.
 const (
 	CodeCannotConnectToPrimary model.Code = "FirstTierReplicaFailingToConnectToMaster"
@@ -195,28 +192,6 @@ func (c *Cluster) WhyUnreadable(a topology.Addr) string {
 		}
 	}
 	return c.Reach(a).Describe()
-}
-
-// HasLostConnection reports whether a replica still waits on a connection that its source has
-// closed. The replica notices this only after replica_net_timeout, which is 60 s by default.
-// Silence alone proves nothing, because the source may be sending a large event. The source's list
-// alone proves nothing either: it omits replicas without report_host, and is empty if a privilege
-// is missing.
-func (c *Cluster) HasLostConnection(s *Server) bool {
-	x, source := s.Channel(), c.Server(c.SourceOf(s.Addr))
-	seemsConnected := s.Fresh() && x != nil && x.IO == topology.ThreadYes
-	if !seemsConnected || x.raw.PartialTransaction {
-		return false
-	}
-	isSilent := x.Silence != nil && x.SilenceLimit != 0 && x.Silence.D() >= max(x.SilenceLimit, lostConnectionAfter)
-	wouldBeListed := source.Fresh() && s.state.ReportedAs != ""
-	if !isSilent || !wouldBeListed {
-		return false
-	}
-	return !slices.ContainsFunc(source.state.Replicas, func(a topology.Addr) bool {
-		listed := c.Server(c.Resolve(a))
-		return a == s.state.ReportedAs || listed == nil || listed == s // an unknown name may be its own
-	})
 }
 
 // KeepsConnecting reports whether a receiver has had time to connect, and a new attempt could

@@ -127,13 +127,22 @@ func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 	return !mayHaveLost || c.holderOfLost() == nil
 }
 
+// IsSecondChoice reports whether a replica gets reads only if no other server can answer them.
+func (c *Cluster) IsSecondChoice(s *Server) bool {
+	return c.FailedReader(s.Addr) != nil || len(c.DoubtsAbout(s)) > 0
+}
+
 // LastResort returns the running replicas whose data are trusted, however old they are. They get
 // the reads that a writer should serve and cannot.
 func (c *Cluster) LastResort(writer topology.Addr) []*Server {
-	return xslices.Filter(c.Servers, func(s *Server) bool {
+	all := xslices.Filter(c.Servers, func(s *Server) bool {
 		isInService := s.Fresh() && s.Addr != writer && !c.isWithdrawn(s) && !s.IsDelayed()
 		return isInService && c.isUsable(s, writer) && !s.CannotApply() && !s.Record.Held.Applier
 	})
+	if better := slices.DeleteFunc(slices.Clone(all), c.IsSecondChoice); len(better) > 0 {
+		return better
+	}
+	return all
 }
 
 // AgeOfData returns a lower bound for the age of a replica's data while the primary cannot serve.

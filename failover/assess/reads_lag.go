@@ -83,7 +83,8 @@ func (c *Cluster) staleness(s *Server) (time.Duration, bool) {
 		lag, sure := o.Lag()
 		worst, known = max(worst, lag), known && sure
 	}
-	return max(worst, c.MeasuredLag(s.Addr)), known
+	unreceived, sure := c.ReceiveLag(s)
+	return max(worst, unreceived, c.MeasuredLag(s.Addr)), known && sure
 }
 
 // LagOf returns how far a replica lags; nil if neither the replica nor a measurement shows that.
@@ -92,7 +93,12 @@ func (c *Cluster) LagOf(s *topology.Server) *topology.Duration {
 	if src == nil {
 		return nil
 	}
-	if lag := topology.Duration(c.MeasuredLag(s.Addr)); lag > 0 && (src.Lag == nil || lag > *src.Lag) {
+	lag := topology.Duration(c.MeasuredLag(s.Addr))
+	if server := c.Server(s.Addr); server.Fresh() {
+		unreceived, _ := c.ReceiveLag(server)
+		lag = max(lag, topology.Duration(unreceived))
+	}
+	if lag > 0 && (src.Lag == nil || lag > *src.Lag) {
 		return &lag
 	}
 	if c.Server(s.Addr).SilentFor() != nil { // a replica that receives nothing reports no lag

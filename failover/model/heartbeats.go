@@ -23,6 +23,8 @@ type Heartbeats struct {
 	// ClientsCommit is true if the primary has committed more than heartbeats since the last
 	// measurement.
 	ClientsCommit bool `json:"clients_commit,omitempty"`
+	// LongStatements are the largest groups of writes and schema changes that have run for long.
+	LongStatements []Load `json:"long_statements,omitempty"`
 	// Blockages are what delays the writes of the primary, or the appliers of replicas.
 	Blockages []Blockage `json:"blockages,omitempty"`
 	// Unavailable is the reason why the leader cannot use the table. It then tests commits with a

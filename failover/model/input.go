@@ -133,6 +133,7 @@ type LeaderMemory struct {
 	ActiveFindings []ActiveFinding `json:"active_findings,omitempty"`
 	ObservedWriter ObservedWriter  `json:"observed_writer,omitzero"`
 	FirstSeen      FirstSeen       `json:"first_seen,omitzero"`
+	Symptoms       Symptoms        `json:"symptoms,omitzero"`
 	// Claims are the transactions of replicas that the leader has not found on the primary yet.
 	Claims []Claim `json:"claims,omitempty"`
 	// FailedChecks are the reasons why the last attempt to manage a new cluster was refused.

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/phrase"
@@ -22,6 +23,15 @@ func (l Load) String() string {
 	return fmt.Sprintf("%s of account %s", phrase.Count(l.Sessions, l.Statement+" statement"), l.Account)
 }
 
+// LongStatement is how long a write or a schema change runs before the status names it.
+const LongStatement = 10 * time.Second
+
+// ChangesSchema reports whether the statements are DDL.
+func (l Load) ChangesSchema() bool { return slices.Contains(SchemaStatements, l.Statement) }
+
+// SchemaStatements are the first words of DDL.
+var SchemaStatements = []string{"ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE"}
+
 // CauseOn returns the statement about the cause of a stall on a server.
 func (s *Stall) CauseOn(a topology.Addr) Cause {
 	x := CauseOn(a, s.Cause, s.Seen).Quoting(s.Error)
@@ -31,7 +41,7 @@ func (s *Stall) CauseOn(a topology.Addr) Cause {
 	return x
 }
 
-// IsExcused reports whether a failover does not help against the cause.
+// IsExcused reports whether the cause speaks against a failover that can lose transactions.
 func (s *Stall) IsExcused() bool {
 	return s.Cause != topology.CauseStorage && s.Cause != topology.CauseUnknown
 }

@@ -521,7 +521,7 @@ func (t *decider) refuseUnused() *model.Refusal {
 	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
 		return model.RefuseServer(s.Addr, "acknowledgements", "%s does not acknowledge commits yet", s.Addr).
 			Advising("see `remora doctor`")
-	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil:
+	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil || t.WhyDoubted(s) != nil:
 		return nil
 	case !routing.AllSendReads(&t.Snapshot, s.Addr):
 		return model.RefuseServer(s.Addr, "readers", "%s gets no reads yet", s.Addr).Advising("see `remora status`")

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ReadersOf returns the servers that should get reads now, sorted by address. A replica gets no
@@ -40,7 +41,8 @@ func InsteadOfWriter(c *assess.Cluster) []topology.Reader {
 }
 
 // uninterruptedReaders sends no new reads to the replicas that will be stopped, or to those that
-// were withdrawn and have not reconnected yet. It uses them anyway if no other reader remains.
+// were withdrawn and have not reconnected yet, or to a second choice. It uses them anyway if no
+// other reader remains.
 func uninterruptedReaders(c *assess.Cluster, writer topology.Addr, stopped ...topology.Addr) []topology.Reader {
 	var connecting []topology.Addr
 	for _, r := range c.Snapshot.Route.Readers {
@@ -49,7 +51,10 @@ func uninterruptedReaders(c *assess.Cluster, writer topology.Addr, stopped ...to
 			connecting = append(connecting, r.Addr)
 		}
 	}
-	for _, withdrawn := range [][]topology.Addr{slices.Concat(connecting, stopped), connecting} {
+	worse := assess.Addrs(xslices.Filter(c.Servers, c.IsSecondChoice))
+	for _, withdrawn := range [][]topology.Addr{
+		slices.Concat(worse, connecting, stopped), slices.Concat(worse, connecting), worse, connecting,
+	} {
 		if list := eligibleReaders(c, writer, withdrawn...); slices.ContainsFunc(list, isServing) {
 			return list
 		}
@@ -180,10 +185,9 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 // own rules, such as max_replication_lag. Agents do not count, because all proxies get the route.
 func canAllRead(c *assess.Cluster, readers []topology.Addr) bool {
 	return len(readers) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return !p.Silent && !p.Agent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
-			return !slices.ContainsFunc(p.Failures, func(x topology.ServerFailure) bool {
-				return x.Server == a && !x.Writer && (x.Shunned || x.Lagged)
-			})
+		return !p.Agent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
+			x := p.FailureAt(a, false)
+			return x == nil || (x.IsIntermittent && !x.Shunned)
 		})
 	})
 }

@@ -172,6 +172,9 @@ type ReportReply struct {
 	// IsCutOff is true if the sidecar cannot reach a primary, while another node with a proxy reaches
 	// all of them.
 	IsCutOff bool `json:"is_cut_off,omitempty"`
+	// LacksUsers is true if the node's proxy lacks a user that most others have, and another proxy
+	// lacks none.
+	LacksUsers bool `json:"lacks_users,omitempty"`
 }
 
 // PrepareRequest asks a sidecar to prepare its proxy for a switchover.

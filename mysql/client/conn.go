@@ -62,9 +62,11 @@ func (c *Conn) connect(ctx context.Context, user string, options login.Options) 
 	conf.MultiStatements = true
 	conf.ConnectionAttributes = "program_name:remora"
 	conf.Logger = &mysqldriver.NopLogger{}
+	isUnconnected := false
 	conf.DialFunc = func(ctx context.Context, _, address string) (_ net.Conn, err error) {
 		c.wire, err = unanswered.open(ctx, address)
 		if err != nil {
+			isUnconnected = IsUnconnected(err)
 			return nil, err
 		}
 		c.wire.allow(loginLimit)
@@ -82,6 +84,9 @@ func (c *Conn) connect(ctx context.Context, user string, options login.Options) 
 		}
 		return err
 	})
+	if isUnconnected {
+		err = dialError{err} // guard may have replaced it
+	}
 	if err != nil {
 		c.Abandon()
 		return err

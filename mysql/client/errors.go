@@ -103,6 +103,17 @@ func vague(err error) bool {
 	return errors.As(err, &operation) && !isTLS(err)
 }
 
+// dialError is the error of an attempt to open a TCP connection.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// IsUnconnected reports whether an error arose before the host had accepted a TCP connection.
+func IsUnconnected(err error) bool {
+	_, isOfDial := errors.AsType[dialError](err)
+	return isOfDial
+}
+
 func isTLS(err error) bool {
 	return strings.Contains(err.Error(), "tls: ") || strings.Contains(err.Error(), "x509: ")
 }

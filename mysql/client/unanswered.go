@@ -58,7 +58,7 @@ func (s *silentServers) open(ctx context.Context, address string) (*wire, error)
 	if a == nil {
 		socket, err := dial.TCP(ctx, &net.Dialer{KeepAliveConfig: usualKeepAlive}, address)
 		if err != nil {
-			return nil, err
+			return nil, dialError{err}
 		}
 		a = &attempt{wire: newWire(socket)}
 	}

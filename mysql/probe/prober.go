@@ -121,7 +121,8 @@ func (p *Prober) look(ctx context.Context, light bool) topology.View {
 		}
 	}
 	v := topology.View{Observer: p.observer, Server: p.addr, At: p.now(), Reach: client.Reach(err),
-		Cause: client.Classify(err), IsPortClosed: errors.Is(err, syscall.ECONNREFUSED)}
+		Cause: client.Classify(err), IsPortClosed: errors.Is(err, syscall.ECONNREFUSED),
+		IsUnconnected: client.IsUnconnected(err)}
 	if !isOfStep {
 		v.Took = topology.Duration(p.took)
 	}

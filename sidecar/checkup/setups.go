@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,7 +46,7 @@ type setups struct {
 	// key is for the fingerprints of passwords. It is random, so that it reveals nothing about the
 	// fleet's secret, which agents do not have. Only sidecars get it, and no user gets a fingerprint.
 	key     string
-	missing atomic.Pointer[map[string]map[string][]string] // see [doctor.MissingUsers]
+	missing atomic.Pointer[doctor.MissingUsers]
 
 	mu       sync.Mutex
 	of       map[string]knownSetup
@@ -133,12 +134,38 @@ func (s *setups) current(state *ledger.State) (list []doctor.NodeSetup, changes 
 
 func isInService(n ledger.Node) bool { return n.Proxy && n.Phase != ledger.Drained }
 
-// missingUsers returns the users that the proxies of a cluster lack, by node.
-func (s *setups) missingUsers(cluster string) map[string][]string {
-	if all := s.missing.Load(); all != nil {
-		return (*all)[cluster]
+// missingUsers returns the result of the last comparison.
+func (s *setups) missingUsers() doctor.MissingUsers {
+	return *cmp.Or(s.missing.Load(), &doctor.MissingUsers{})
+}
+
+// LacksUsers reports whether the proxy of a node refuses users, and its clients can use another
+// node instead. Only the leader knows that.
+func (s *Checkup) LacksUsers(node string) bool {
+	known := s.setups.Load()
+	if known == nil {
+		return false
 	}
-	return nil
+	missing := known.missingUsers()
+	return missing.HasCompleteProxy && len(missing.Expected[node]) > 0
+}
+
+// UsersMissingAfterDrain reads the proxy of a drained voter now, and returns the users that it lacks
+// in comparison with those in service. It returns none if it cannot read that proxy.
+func (s *Checkup) UsersMissingAfterDrain(ctx context.Context, n ledger.Node) []string {
+	known := s.setups.Load()
+	if known == nil || s.Ports.SetupClient == nil || n.Role != ledger.Voter || !n.Proxy {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, examineNode)
+	defer cancel()
+	setup, err := s.askForSetup(ctx, n.Name, known.key)
+	if err != nil {
+		return nil
+	}
+	list := slices.DeleteFunc(s.examineSetups(ctx), func(p doctor.NodeSetup) bool { return p.Node == n.Name })
+	list = append(list, doctor.NodeSetup{Node: n.Name, Setup: setup})
+	return doctor.FindMissingUsers(list, HostgroupsOf(s.Specs())).Expected[n.Name]
 }
 
 // HostgroupsOf returns the hostgroups of each cluster that uses ProxySQL.
@@ -150,9 +177,9 @@ func HostgroupsOf(specs *ledger.Specs) map[string]topology.Hostgroups {
 	return groups
 }
 
-// BeginTerm forgets what an earlier leader has collected. It returns the users that the proxies of
-// a cluster lack, by node.
-func (s *Checkup) BeginTerm() (missingUsers func(cluster string) map[string][]string) {
+// BeginTerm forgets what an earlier leader has collected. It returns how to get the users that
+// proxies lack.
+func (s *Checkup) BeginTerm() (missingUsers func() doctor.MissingUsers) {
 	known := newSetups()
 	s.setups.Store(known)
 	return known.missingUsers
@@ -170,7 +197,7 @@ func (s *Checkup) CompareProxies(ctx context.Context) {
 		state := s.Ports.Consensus.State()
 		if list, changes := known.current(state); changes != comparedChanges || state.Specs != comparedSpecs {
 			comparedChanges, comparedSpecs = changes, state.Specs
-			known.missing.Store(new(doctor.MissingUsers(list, HostgroupsOf(state.Specs))))
+			known.missing.Store(new(doctor.FindMissingUsers(list, HostgroupsOf(state.Specs))))
 		}
 	}
 }
@@ -184,11 +211,7 @@ func (s *Checkup) askForSetups(ctx context.Context, known *setups, skips func(no
 			continue
 		}
 		asking.Go(func() {
-			ask := s.ProxySetup
-			if n.Name != s.Settings.Node {
-				ask = s.Ports.SetupClient(s.Greeter.APIOf(n.Name)).ProxySetup
-			}
-			switch setup, err := ask(ctx, peer.SetupRequest{Key: known.key}); {
+			switch setup, err := s.askForSetup(ctx, n.Name, known.key); {
 			case err == nil:
 				known.note(n, setup, "")
 			case !errors.Is(ctx.Err(), context.Canceled): // not if a user has interrupted the doctor
@@ -197,6 +220,13 @@ func (s *Checkup) askForSetups(ctx context.Context, known *setups, skips func(no
 		})
 	}
 	asking.Wait()
+}
+
+func (s *Checkup) askForSetup(ctx context.Context, node, key string) (*doctor.Setup, error) {
+	if node == s.Settings.Node {
+		return s.ProxySetup(ctx, peer.SetupRequest{Key: key})
+	}
+	return s.Ports.SetupClient(s.Greeter.APIOf(node)).ProxySetup(ctx, peer.SetupRequest{Key: key})
 }
 
 // examineSetups reads the voters' proxies now. Only the leader also knows those of the agents.

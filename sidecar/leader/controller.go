@@ -351,6 +351,7 @@ func (ctl *Controller) examine(ctx context.Context, isUrgent bool) (c *assess.Cl
 		began := time.Now()
 		c = ctl.assessed()
 		if ok = c.Policy.Detection.Interval != 0; ok { // otherwise the cluster has just been removed
+			c = ctl.withNextSymptoms(c)
 			v = explain.Examine(c)
 		}
 		if ctl.isCostly(c.Input) {

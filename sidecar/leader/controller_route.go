@@ -41,7 +41,10 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	}
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
-	isUrgent := lost || isAwaited
+	hasFailingReader := slices.ContainsFunc(cl.Route.Readers, func(r topology.Reader) bool {
+		return !r.Leaving && c.FailedReader(r.Addr) != nil
+	})
+	isUrgent := lost || isAwaited || hasFailingReader
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.CheckOrRequestReadings(ctx, c.Input) {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/discovery"
@@ -37,7 +38,7 @@ import (
 // Dependencies is what a leader needs in every term.
 type Dependencies struct {
 	// MissingUsers is that of [survey.Survey].
-	MissingUsers func(cluster string) map[string][]string
+	MissingUsers func() doctor.MissingUsers
 
 	Config        *config.Config
 	Version       string

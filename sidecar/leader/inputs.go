@@ -2,11 +2,13 @@ package leader
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/decision"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader/runner"
@@ -41,6 +43,17 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	}
 	c.Pods = podsOf(ctl.Ports.Consensus.State(), &c.Snapshot)
 	return c
+}
+
+// withNextSymptoms remembers the symptoms. A failover must rest on the present readings, so the
+// cluster is assessed again if they change that verdict.
+func (ctl *Controller) withNextSymptoms(c *assess.Cluster) *assess.Cluster {
+	next := decision.NextSymptoms(c)
+	ctl.memory.NoteSymptoms(next)
+	if next.IsReplaceable == c.Symptoms.IsReplaceable && slices.Equal(next.FailedReaders, c.Symptoms.FailedReaders) {
+		return c
+	}
+	return c.With(func(x *model.Input) { x.Symptoms = next })
 }
 
 // podsOf returns the pods of the voters and the proxies of a cluster, by node.

@@ -48,8 +48,9 @@ type Holder struct {
 	// previousUntil is the end of the lease that the previous process of this sidecar had. 0:
 	// unknown.
 	previousUntil time.Duration
-	isCutOff      bool // from the last answer of the leader
-	losses        int  // leases that ended before they were renewed, without the current one
+	// isCutOff and lacksUsers are from the last answer of the leader.
+	isCutOff, lacksUsers bool
+	losses               int // leases that ended before they were renewed, without the current one
 }
 
 // NewHolder returns a Holder with an expired lease, because a sidecar starts fenced.
@@ -112,6 +113,7 @@ func (l *Holder) Renew(asked Request, reply peer.ReportReply) {
 		}
 	}
 	l.newest, l.isCutOff = max(l.newest, reply.Index), reply.IsCutOff
+	l.lacksUsers = reply.LacksUsers
 	if until := asked.At + ttl; until > l.Until {
 		l.Until, l.TTL = until, ttl
 	}
@@ -128,6 +130,14 @@ func (l *Holder) IsCutOff() bool {
 	defer l.mu.Unlock()
 	now := l.readClocks()
 	return l.isCutOff && now < l.Until
+}
+
+// LacksUsers returns [peer.ReportReply.LacksUsers] of the current lease.
+func (l *Holder) LacksUsers() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.readClocks()
+	return l.lacksUsers && now < l.Until
 }
 
 // Reset ends the lease and forgets the indexes of the ledger, because they belong to another fleet.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/httpapi/server"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/sidecar/leader"
@@ -44,6 +45,11 @@ func (s *Handlers) DrainNode(ctx context.Context, name string, r api.DrainReques
 	phase := ledger.Draining
 	if r.Cancel {
 		phase = ""
+		if users := s.Checkup.UsersMissingAfterDrain(ctx, n); n.Phase != "" && len(users) > 0 {
+			return api.Refusef("cannot return %s to service: its ProxySQL lacks users that the other proxies have (%s). "+
+				"Add them to mysql_users and load them to runtime, or declare the difference in proxysql.compare",
+				name, phrase.Clip(phrase.List(users), 300))
+		}
 	} else if cluster := s.Ports.Consensus.State().OnlyServedBy(&n); cluster != "" {
 		return api.Refusef("cannot drain %s: its proxy is the last one in service for cluster %s", name, cluster)
 	}

@@ -25,7 +25,7 @@ func (s *Handlers) SubmitReport(ctx context.Context, h peer.Report) (peer.Report
 		return peer.ReportReply{}, s.FollowerError("accept the report")
 	}
 	reply, err := t.Receiver.Receive(ctx, h)
-	reply.IsCutOff = t.IsCutOff(h.Node)
+	reply.IsCutOff, reply.LacksUsers = t.IsCutOff(h.Node), s.Checkup.LacksUsers(h.Node)
 	return reply, err
 }
 
@@ -40,7 +40,9 @@ func (s *Handlers) SubmitAgentReport(ctx context.Context, h peer.AgentReport) (p
 	if t == nil {
 		return peer.AgentReply{}, s.FollowerError("accept the report")
 	}
-	return t.Receiver.ReceiveAgent(ctx, h, t.Ended())
+	reply, err := t.Receiver.ReceiveAgent(ctx, h, t.Ended())
+	reply.LacksUsers = s.Checkup.LacksUsers(h.Report.Node)
+	return reply, err
 }
 
 // AwaitRoutes waits until there are new routes for an agent. Only the leader can do that.

@@ -28,6 +28,9 @@ func (r *Router) Unready() error {
 	if r.Lease.IsCutOff() {
 		return errors.New("this node cannot reach a primary that other nodes reach")
 	}
+	if r.Lease.LacksUsers() {
+		return errors.New("this node's ProxySQL lacks a user that the other proxies have")
+	}
 	proxies := r.Local.States.All()
 	for name := range specs.Clusters {
 		want, p := state.Clusters[name].Desired(), proxies[name]

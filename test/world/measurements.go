@@ -223,13 +223,13 @@ func (m measurements) ReadHeartbeats(ctx context.Context, a topology.Addr, _ str
 	return rows, err
 }
 
-func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (locked int, err error) {
+func (m measurements) CheckCommits(ctx context.Context, a topology.Addr) (found mysql.ClientWrites, err error) {
 	err = m.query(ctx, a, func(s *server) {
 		if s.lock != nil || s.suffers(ChangeSchema) {
-			locked = len(s.row)
+			found.Locked = len(s.row)
 		}
 	})
-	return locked, err
+	return found, err
 }
 
 func (m measurements) Inspect(ctx context.Context, a topology.Addr, _ bool) (b model.Blockage, err error) {

@@ -108,6 +108,14 @@ func (n *network) up(from, to string, kind Traffic) bool {
 	return ok
 }
 
+// isCut reports whether no TCP connection can be opened. The kernel of a frozen process accepts it.
+func (n *network) isCut(from, to string, kind Traffic) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	there, back := n.wire(from, to), n.wire(to, from)
+	return there.cut[AllTraffic]+there.cut[kind]+back.cut[AllTraffic]+back.cut[kind] > 0
+}
+
 // pass waits until a packet has come from one host to another, or ctx ends.
 func (n *network) pass(ctx context.Context, from, to string, kind Traffic) error {
 	for {

@@ -59,6 +59,7 @@ func (x *prober) look(ctx context.Context, light bool) topology.View {
 	v.Took = topology.Duration(v.At.Sub(began))
 	if err != nil {
 		v.Error, v.Cause, v.IsPortClosed = err.Error(), classify(err), errors.Is(err, errRefused)
+		v.IsUnconnected = v.IsPortClosed || x.p.node.w.net.isCut(x.p.host, x.server.host, SQLPort)
 	}
 	if errors.Is(err, errTooManyConnections) {
 		v.Errno = 1040

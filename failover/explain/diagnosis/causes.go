@@ -151,7 +151,7 @@ func hasUnresolvedName(list []model.Cause) bool {
 
 // byStall is the cause of a finding about a primary that does not commit.
 func byStall(c *assess.Cluster, _ hit) []model.Cause {
-	return []model.Cause{c.StallOf().CauseOn(c.PrimaryAddr)}
+	return []model.Cause{c.StoppedWrites().CauseOn(c.PrimaryAddr)}
 }
 
 // lockInTest returns the lock that the last test has found on the primary, if any.

@@ -98,6 +98,11 @@ func Warnings(c *assess.Cluster, v *model.Examination) (list []string) {
 		list = append(list, fmt.Sprintf("%s cannot fail over right now: %s.", c.Snapshot.Cluster,
 			decision.MainObstacle(r.Obstacles)))
 	}
+	writes := slices.DeleteFunc(slices.Clone(c.LongStatements()), model.Load.ChangesSchema)
+	if len(writes) > 0 && v.Writes.Possible != model.WritesImpossible {
+		list = append(list, fmt.Sprintf("Primary %s of %s has not finished %s after %s.", c.PrimaryAddr, c.Snapshot.Cluster,
+			phrase.List(xslices.Map(writes, model.Load.String)), phrase.Duration(model.LongStatement)))
+	}
 	for _, warning := range v.Readiness.Warnings {
 		list = append(list, fmt.Sprintf("%s: %s.", c.Snapshot.Cluster, warning))
 	}

@@ -76,7 +76,7 @@ func explainWrites(c *assess.Cluster) model.Writes {
 	case c.NeedsFailover():
 		return withDuplicateID(c, writesBeforeFailover(c))
 	case !c.Primary.Fresh():
-		return withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...))
+		return withFailover(c, withDuplicateID(c, writesUnread(c).Because(c.ProbeFailures(c.Primary)...)))
 	case !c.Primary.IsWritableOrTop():
 		why := repair.WhyNotOpen(c)
 		if why == nil {
@@ -157,7 +157,7 @@ func writesOnServer(c *assess.Cluster) model.Writes {
 		w = writesThatStall(c, s)
 	}
 	if w.Possible != model.WritesPossible {
-		return withDuplicateID(c, withUnloggedWrites(c, w))
+		return withFailover(c, withDuplicateID(c, withUnloggedWrites(c, w)))
 	}
 	if isFull && !c.Heartbeats.ClientsCommit {
 		return writesWithoutConnections(c).Because(seenOn(c.Primary, topology.CauseConnectionLimit))
@@ -213,7 +213,7 @@ func writesBeforeFailover(c *assess.Cluster) model.Writes {
 	if lost := decision.PrimaryLostTransactions(c); lost != nil {
 		w.Cause = phrase.Sentence(lost.Message)
 	} else if c.CannotCommit() {
-		w.Cause, w.Causes = phrase.Sentence(decision.DescribeStall(c, c.StallOf())), byStall(c, hit{})
+		w.Cause, w.Causes = phrase.Sentence(decision.DescribeStall(c, c.StoppedWrites())), byStall(c, hit{})
 	} else if view := c.Primary.ReplacedView(); view != nil {
 		w.Cause = phrase.Sentence(fmt.Sprintf("an unexpected server is responding at the address of primary %s: %s",
 			c.PrimaryAddr, view.Error))
@@ -339,7 +339,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 // write, and that the cause is not a connection limit.
 func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 	n := slices.IndexFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
-		return failureAt(p, c.PrimaryAddr, true) != nil
+		return p.FailureAt(c.PrimaryAddr, true) != nil
 	})
 	if n < 0 {
 		return w
@@ -352,7 +352,7 @@ func withMeasuredFailure(c *assess.Cluster, w model.Writes) model.Writes {
 	if measured.Possible != model.WritesPartly || c.Primary == nil || c.Primary.Reach != topology.Down {
 		w.Possible, w.Affected = measured.Possible, measured.Affected
 	}
-	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, failureAt(p, c.PrimaryAddr, true)))
+	w.Cause += " " + phrase.Sentence(describeProxyFailure(p, p.FailureAt(c.PrimaryAddr, true)))
 	if len(w.Actions) == 0 || (isStuck(c) && w.Possible != model.WritesImpossible) {
 		return w
 	}

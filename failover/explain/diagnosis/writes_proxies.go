@@ -51,7 +51,7 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 		cause, actions := WhyProxyBlocks(c, p)
 		if cause == nil {
 			cause, actions = writerFailure(c, p)
-			passesSome = passesSome || (cause != nil && !alwaysFails(p, c.PrimaryAddr, true))
+			passesSome = passesSome || (cause != nil && !p.AlwaysFails(c.PrimaryAddr, true))
 		}
 		isProbablyClosed := !p.Agent && p.LeaseExpired && c.WhyFenced(p) != nil // an agent may have no clients
 		switch {
@@ -71,6 +71,9 @@ func writesThroughProxies(c *assess.Cluster) model.Writes {
 	w.Cause = strings.Join(sentences, " ")
 	if w = w.Through(paths); passesSome {
 		w.Possible, w.Affected = model.WritesPartly, "Clients that need a new connection from ProxySQL to the primary"
+	}
+	if w.Possible == model.WritesPossible {
+		return writesOfMissingUsers(inService)
 	}
 	isOnlyUnread := w.Possible == model.WritesUnknown && len(paths.Open) > 0
 	if isOnlyUnread && writesBeforeMeasurement(c).Possible == model.WritesPossible {

@@ -222,7 +222,7 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			Saying("check why %s. Force a failover to it only if no application needs that data. %s", lacks, cost)}
 	case len(exposure.Doubts) > 0:
 		cost = phrase.Sentence(exposure.Doubts[0]) + " " + cost
-	case exposure.IsLossless() && len(ch.Overridden) == 0 && c.IsDead(c.PrimaryAddr):
+	case exposure.IsLossless() && len(ch.Overridden) == 0 && (c.IsDead(c.PrimaryAddr) || c.Symptoms.IsReplaceable):
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
 	return []advice.Action{a.Saying("%s", cost)}

@@ -103,7 +103,7 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 				s.ChannelTo(c.PrimaryAddr).IOError)))
 			actions = append(actions, repairConnection(c, s, s.ChannelTo(c.PrimaryAddr)))
 		case !s.Receives(c.PrimaryAddr):
-			silent = append(silent, s.Addr)
+			silent, actions = append(silent, s.Addr), append(actions, reconnect(c, s)...)
 		}
 	}
 	causes = slices.Concat(causes, sentenceAbout(manual, "Replication was stopped manually on %s."),
@@ -121,6 +121,19 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 		actions = append(actions, replaceWaitingPrimary(c)...)
 	}
 	return causes, actions
+}
+
+// reconnect proposes to restart the IO thread of a silent replica, or to wait while Remora does.
+func reconnect(c *assess.Cluster, s *assess.Server) []advice.Action {
+	if !c.NeedsReconnect(s) || s.Channel().SQL != topology.ThreadYes || s.MultiSource() {
+		return nil // otherwise MariaDB could delete the relay log
+	}
+	if slices.ContainsFunc(repair.Repairs(c), func(step model.Step) bool { return step.Reconnect }) {
+		return []advice.Action{advice.Wait.Now().Saying("Remora is reconnecting the replicas")}
+	}
+	start := c.Traits.StartReplica + " IO_THREAD"
+	return []advice.Action{advice.StartReplication.On(s.Addr).
+		Running("%s; %s", strings.Replace(start, "START", "STOP", 1), start)}
 }
 
 func failsToConnect(c *assess.Cluster, s *assess.Server) bool {
@@ -171,9 +184,24 @@ func replaceWaitingPrimary(c *assess.Cluster) []advice.Action {
 	return failoverActions(c)
 }
 
-// stalledReplicasActions proposes what to do if replicas are connected and do not acknowledge.
+// stalledReplicasActions proposes what to do if replicas are connected and do not acknowledge. It
+// names the server that the GTIDs point to.
 func stalledReplicasActions(c *assess.Cluster) []advice.Action {
-	if list := restoreReplica(c); len(list) > 0 {
+	if have := c.Unacknowledged(); len(have) > 0 {
+		return []advice.Action{read(stallPage, c.PrimaryAddr).Saying("check the disks and the error log of the "+
+			"primary, because the transactions have reached %s", topology.JoinAddrs(have))}
+	}
+	list := restoreReplica(c)
+	if behind := assess.Addrs(c.ReplicasReceivingBacklog()); len(list) == 0 && len(behind) > 0 {
+		list = append(list, advice.Wait.Now().Saying("writes return when the binary log has reached %s",
+			topology.JoinAddrs(behind)))
+		for _, s := range c.Others() {
+			if !s.Fresh() { // it may be less far behind
+				list = append(list, restoreServer(c, s))
+			}
+		}
+	}
+	if len(list) > 0 {
 		return list
 	}
 	return []advice.Action{read(stallPage).Saying("check the disks and relay logs on the replicas")}

@@ -70,8 +70,8 @@ type Detection struct {
 type Heartbeat struct {
 	// Interval is the time between two rows of the heartbeat table. 0: the leader writes nothing.
 	Interval Duration `yaml:"interval" json:"interval"`
-	// FailoverAfter is how long a primary may commit nothing for no known reason before Remora
-	// replaces it. 0: Remora only prints the command.
+	// FailoverAfter is how long a primary may confirm no commit before Remora replaces it. A
+	// failover that can lose transactions waits at least 30 s. 0: Remora only prints the command.
 	FailoverAfter Duration `yaml:"failover_after" json:"failover_after"`
 	// LagQuery replaces the heartbeats as the measure of lag. It returns seconds.
 	LagQuery string `yaml:"lag_query" json:"lag_query,omitempty"`
@@ -268,7 +268,7 @@ func Default() Policy {
 		Detection: Detection{
 			Interval: d(250 * time.Millisecond), Timeout: d(500 * time.Millisecond), FailureThreshold: 2,
 			MaxAge: d(time.Second), HeartbeatPeriod: d(500 * time.Millisecond), MissedHeartbeats: 2,
-		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(30 * time.Second)},
+		}, Heartbeat: Heartbeat{Interval: d(time.Second), FailoverAfter: d(10 * time.Second)},
 		PreflightInterval: d(time.Minute), MaxFailoverTime: d(10 * time.Second),
 		Failover: Automatic, AntiFlap: d(10 * time.Minute), DataCenter: DataCenter{Cross: LastResort,
 			CrossRegion: Forbid},

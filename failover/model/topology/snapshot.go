@@ -238,6 +238,9 @@ type Proxy struct {
 	// MissingUsers are some users of the cluster that other proxies have and this one lacks, sorted.
 	// Only the leader sets them.
 	MissingUsers []string `json:"missing_users,omitempty"`
+	// RefusesUsers is true if the proxy lacks a user that at least half of the proxies have. Only the
+	// leader sets it.
+	RefusesUsers bool `json:"refuses_users,omitempty"`
 	// OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
 	// those of the cluster.
 	OtherHostgroups []int `json:"other_hostgroups,omitempty"`
@@ -270,6 +273,22 @@ type ServerFailure struct {
 	// IsIntermittent is true if connections have failed again and again in the last seconds, while
 	// other statements have succeeded.
 	IsIntermittent bool `json:"is_intermittent,omitempty"`
+}
+
+// FailureAt returns why the proxy cannot use a server as its writer or reader; nil if it can.
+func (p Proxy) FailureAt(a Addr, asWriter bool) *ServerFailure {
+	for n := range p.Failures {
+		if x := &p.Failures[n]; x.Server == a && x.Writer == asWriter && !p.Silent {
+			return x
+		}
+	}
+	return nil
+}
+
+// AlwaysFails reports whether no statement of the proxy reaches a server as its writer or reader.
+func (p Proxy) AlwaysFails(a Addr, asWriter bool) bool {
+	x := p.FailureAt(a, asWriter)
+	return x != nil && !x.IsIntermittent
 }
 
 // MayKeepOlderRoute reports whether the proxy may keep a route from before an epoch for as long as

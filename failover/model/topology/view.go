@@ -36,6 +36,8 @@ type View struct {
 	Cause CauseKind `json:"cause,omitempty"`
 	// AcceptsLogin is true if the probe has logged in, and only its query has timed out.
 	AcceptsLogin bool `json:"accepts_login,omitempty"`
+	// IsUnconnected is true if the probe could not open a TCP connection.
+	IsUnconnected bool `json:"is_unconnected,omitempty"`
 	// IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
 	// each connection since.
 	IsShuttingDown bool `json:"is_shutting_down,omitempty"`

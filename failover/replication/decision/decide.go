@@ -121,7 +121,7 @@ func refuseReplacing(c *assess.Cluster) []model.Refusal {
 	if holder, _ := c.LostByPrimary(); holder != nil {
 		return c.RefuseUnread()
 	}
-	if c.NeedsFailover() {
+	if c.NeedsFailover() || c.Symptoms.IsReplaceable {
 		return nil
 	}
 	return []model.Refusal{*model.RefuseServer(c.PrimaryAddr, "alive", "primary %s is not considered dead, because %s",

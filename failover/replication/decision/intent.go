@@ -68,6 +68,8 @@ func primaryLastWritable(c *assess.Cluster) time.Time {
 	isDead := c.IsDead(c.PrimaryAddr) && c.Primary.IsWritableOrTop()
 	isMeasured := c.Heartbeats.Primary == c.PrimaryAddr && !c.Heartbeats.CommittedAt.IsZero()
 	switch {
+	case !isDead && !c.Primary.Fresh() && c.StoppedWrites() != nil:
+		return c.StoppedWrites().Since
 	case !isDead && c.StallOf() == nil && stopped.IsZero():
 		return time.Time{}
 	case isDead && !wasBlocked(c, isMeasured):

@@ -30,11 +30,16 @@ func (x *preflight) tryProxies() {
 func (x *preflight) tryAgents() {
 	agents := xslices.Filter(x.Snapshot.Proxies, func(p topology.Proxy) bool {
 		isInService := !p.IsStarting && !p.IsLeaving && !p.RoutesNothing()
-		return p.Agent && !p.Silent && isInService
+		return p.Agent && isInService
 	})
+	reporting := xslices.Filter(agents, func(p topology.Proxy) bool { return !p.Silent })
 	works := func(p topology.Proxy) bool { return len(x.obstaclesIn(&p)) == 0 }
-	if len(agents) > 0 && !slices.ContainsFunc(agents, works) {
-		x.add(x.obstaclesIn(&agents[0])...)
+	switch {
+	case len(agents) > 0 && len(reporting) == 0:
+		x.add(*model.Refuse("preflight", "no agent reports, so their proxies would not learn of a new primary").
+			Advising("start the agents, or check their connection to the voters. `remora node list` names them"))
+	case len(reporting) > 0 && !slices.ContainsFunc(reporting, works):
+		x.add(x.obstaclesIn(&reporting[0])...)
 	}
 }
 

@@ -19,13 +19,18 @@ import (
 // A failover relies on its target, on a donor, and on as many replicas as must acknowledge
 // afterwards. Each needs positive evidence. The fault of another replica is only a warning.
 
-// tryServers examines the servers on which the failover has a step.
+// tryServers examines the servers on which the failover has a step. A plan ends at its first wait,
+// so it does not show all that the failover relies on.
 func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []model.Step) {
 	repairs := repair.WantedRepairs(c)
 	isNeeded := func(t *model.Attempt) bool { return slices.ContainsFunc(repairs, t.AppliesTo) }
 	faults := func(s *assess.Server) []model.Refusal { return c.FaultsOf(s, isNeeded) }
+	followers := ch.Followers()
 	others := xslices.Filter(c.Others(), func(s *assess.Server) bool {
-		return s != ch.Best.Server && slices.ContainsFunc(steps, func(step model.Step) bool { return step.Target == s.Addr })
+		hasStep := slices.ContainsFunc(steps, func(step model.Step) bool { return step.Target == s.Addr })
+		acknowledges := c.Policy.Durability == policy.SemiSync &&
+			(slices.Contains(followers, s.Addr) || (s.Fresh() && x.mayHaveLastCommit(s)))
+		return s != ch.Best.Server && (hasStep || acknowledges)
 	})
 	x.relyOn(ch.Best.Server, "would be promoted", faults(ch.Best.Server))
 	needed := 0
@@ -40,7 +45,7 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 	for _, s := range others {
 		x.tryAsDonor(s)
 		switch {
-		case needed > 0 && slices.Contains(ch.Followers(), s.Addr):
+		case needed > 0 && slices.Contains(followers, s.Addr):
 			needed--
 			x.relyOn(s, "would acknowledge commits", faults(s))
 		case ch.Donor != nil && s == ch.Donor.Server && !ch.Best.Receives(c.PrimaryAddr):
@@ -52,6 +57,9 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 				x.warnings = append(x.warnings, no.Message)
 			}
 		}
+	}
+	if needed > 0 {
+		x.testedAt = time.Time{}
 	}
 }
 

@@ -102,7 +102,7 @@ func PrimaryCannotCommit(c *assess.Cluster) *Trigger {
 	if !c.CannotCommit() {
 		return nil
 	}
-	return &Trigger{Code: "PrimaryCannotCommit", Message: DescribeStall(c, c.StallOf())}
+	return &Trigger{Code: assess.CodePrimaryCannotCommit, Message: DescribeStall(c, c.StoppedWrites())}
 }
 
 // DescribeStall describes what was measured, and what explains it.
@@ -113,6 +113,8 @@ func DescribeStall(c *assess.Cluster, s *model.Stall) string {
 		cause = "writes are waiting for a lock"
 	case topology.CauseAcknowledgement:
 		cause = "commits are waiting for a semi-sync acknowledgement"
+	case topology.CauseTimeout:
+		cause = "only its replicas still reach it"
 	case topology.CauseLargeTransaction:
 		cause = "a large transaction may be committing"
 	case topology.CauseOverload:

@@ -9,7 +9,9 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // These values come from docs/internals/benchmarks.md.
@@ -35,6 +37,9 @@ func (ch *Choice) Outage() model.Estimate {
 	apply := slowest.applyTime
 	if apply.WhyUnknown != nil {
 		return model.UnknownEstimate(apply.WhyUnknown.String())
+	}
+	if why := cmp.Or(ch.whyAcknowledgementIsLate(), ch.describeSchemaChange()); why != nil {
+		return model.UnknownEstimate(why.String())
 	}
 	steps := stepsTime + stepsRoundTrips*ch.shortestRoundTrip() + ch.timeToAcknowledge()
 	expected := apply.Usual / ch.speedup(slowest)
@@ -114,6 +119,32 @@ func (ch *Choice) timeToAcknowledge() time.Duration {
 	}
 	slices.Sort(backlogs)
 	return time.Duration(backlogs[needed-1]) * resendTime
+}
+
+// whyAcknowledgementIsLate names a replica for which the first commit would wait, and which has yet
+// to receive old transactions; nil if enough others are current. Nothing measures how fast it would
+// receive them from another source.
+func (ch *Choice) whyAcknowledgementIsLate() (why *reason.Reason) {
+	current := 0
+	for _, a := range ch.Followers() {
+		s := ch.Server(a)
+		if lag, _ := ch.ReceiveLag(s); lag == 0 {
+			current++
+			continue
+		}
+		why = reason.Newf("commits would wait until %s has received %s", a,
+			phrase.Count(ch.CountMissing(s.Received, ch.Primary.Executed.Set()), "transaction"))
+	}
+	if ch.Policy.Durability != policy.SemiSync || current >= ch.WaitCount(ch.Best.Server) {
+		return nil
+	}
+	return why
+}
+
+// describeSchemaChange names a long DDL statement on the primary; nil if there is none.
+func (ch *Choice) describeSchemaChange() *reason.Reason {
+	x, isRunning := xslices.Find(ch.LongStatements(), model.Load.ChangesSchema)
+	return reason.If(isRunning, "the primary is running %s, which the replicas must then repeat", x)
 }
 
 // longestWaits is the time to detect a silent host, plus the limits of hooks and silent proxies.

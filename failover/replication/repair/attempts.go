@@ -10,14 +10,19 @@ import (
 )
 
 // IsExhausted reports whether a step was attempted as often as the policy allows, or cannot
-// succeed. A reconnect has no limit, because its cause is outside of the replica and can end at any
-// time.
+// succeed.
 func IsExhausted(c *assess.Cluster, step model.Step) bool {
 	t := c.LastTry(step)
 	if t == nil {
 		return false
 	}
-	return t.Solution != "" || (t.Count >= policy.RepairAttempts && !step.Reconnect)
+	return t.Solution != "" || (t.Count >= policy.RepairAttempts && !isNeededAnew(step, t))
+}
+
+// isNeededAnew reports whether a step has no limit, because the need for it comes from outside: the
+// cause of a reconnect can end at any time, and each save is for new errant transactions.
+func isNeededAnew(step model.Step, t *model.Attempt) bool {
+	return step.Reconnect || (step.Kind == model.SaveErrant && !t.Failed())
 }
 
 // Due reports whether a repair may run now. The wait doubles after each attempt, except for steps
@@ -31,7 +36,7 @@ func Due(c *assess.Cluster, step model.Step) bool {
 	switch {
 	case !step.RetriesForever() && IsExhausted(c, step):
 		return false
-	case step.Reconnect: // a slow attempt to connect must get the time to succeed
+	case isNeededAnew(step, t): // a slow attempt to connect must get the time to succeed
 		wait <<= min(t.Count-1, 3)
 	case !step.RetriesForever():
 		wait <<= min(max(0, t.Count-1), 16)

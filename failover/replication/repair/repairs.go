@@ -28,7 +28,7 @@ func Repairs(c *assess.Cluster) []model.Step {
 		return nil
 	}
 	paused := c.RefuseInactive() != nil
-	return withOneClone(c, slices.DeleteFunc(WantedRepairs(c), func(s model.Step) bool {
+	return withOneClone(c, slices.DeleteFunc(withOneReconnect(c, WantedRepairs(c)), func(s model.Step) bool {
 		ignoresPause := fences(c, s) || s.Kind == model.RelaxSyncing || s.Kind == model.RestoreSyncing
 		return (!s.RetriesForever() && IsExhausted(c, s)) || (paused && !ignoresPause)
 	}))

@@ -3,11 +3,13 @@ package repair
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/guard"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -92,10 +94,24 @@ func reconnectStep(c *assess.Cluster, s *assess.Server) (model.Step, bool) {
 	}, true
 }
 
+// withOneReconnect leaves only the first of the reconnects that are due for silent replicas. That
+// one may be enough, and each costs the primary a new dump thread.
+func withOneReconnect(c *assess.Cluster, steps []model.Step) []model.Step {
+	hasOne := false
+	return slices.DeleteFunc(steps, func(s model.Step) bool {
+		if !s.Reconnect || !c.NeedsReconnect(c.Server(s.Target)) || !Due(c, s) {
+			return false
+		}
+		isSecond := hasOne
+		hasOne = true
+		return isSecond
+	})
+}
+
 func whyReconnect(c *assess.Cluster, s *assess.Server) *reason.Reason {
 	switch {
-	case c.HasLostConnection(s):
-		return reason.Newf("%s is waiting on a replication connection that its source has closed", s.Addr)
+	case c.NeedsReconnect(s):
+		return reason.Newf("%s has received nothing from its source for %s", s.Addr, phrase.Duration(s.SilentFor().D()))
 	case c.KeepsConnecting(s, s.Channel()):
 		return reason.Newf("%s is still connecting to its source, although the sidecars can reach that server", s.Addr)
 	}

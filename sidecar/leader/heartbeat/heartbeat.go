@@ -37,6 +37,8 @@ const (
 	sharedHeartbeatSpacing = 10 * time.Millisecond
 	// tableRetry is when the leader tries a heartbeat table again that it could not use.
 	tableRetry = 30 * time.Second
+	// listBusyEvery is the time between two process lists of a primary that commits for clients.
+	listBusyEvery = 5 * time.Second
 	// reportedFailures is how many heartbeats in a row may fail before that is a finding.
 	reportedFailures = 3
 )
@@ -73,6 +75,7 @@ type Heartbeats struct {
 	executed  gtid.Set // of the primary, when a stall was last checked
 	committed uint64   // the number of its transactions in the last round
 	reads     model.ReadProgress
+	listedAt  time.Time // when watchClients last read the process list
 	retryAt   time.Time
 	failures  int // consecutive heartbeats that the server has refused
 	// A replica that has executed proof must have the heartbeat proofOf.
@@ -109,6 +112,7 @@ func (h *Heartbeats) publish() {
 	h.mu.Lock()
 	changed := h.latest.Stall != h.now.Stall || h.latest.Unavailable != h.now.Unavailable ||
 		h.latest.LockedWrites != h.now.LockedWrites || h.latest.Unexplained != h.now.Unexplained
+	changed = changed || !slices.Equal(h.latest.LongStatements, h.now.LongStatements)
 	hasResumed := h.now.CommittedAt.Sub(h.latest.CommittedAt) > model.RecentCommit
 	h.latest = h.now
 	h.mu.Unlock()
@@ -349,22 +353,29 @@ func (h *Heartbeats) write(ctx context.Context, plan Plan, epoch uint64) {
 }
 
 // watchClients looks for writes of clients that hang. The process list of a busy server is
-// expensive, so it is read only if the GTIDs show hardly any commits since the last round.
-func (h *Heartbeats) watchClients(ctx context.Context, primary *assess.Server) (err error) {
+// expensive, so it is read only every listBusyEvery while the GTIDs show commits of clients.
+func (h *Heartbeats) watchClients(ctx context.Context, primary *assess.Server) error {
 	const ownTransactions = 3 // two heartbeats between two probes, and the deletion of old ones
 	h.now.LockedWrites, h.now.ClientsCommit = 0, false
 	if primary == nil || primary.GTIDMode != "ON" {
+		h.now.LongStatements = nil
 		return nil
 	}
 	before := h.committed
 	h.committed = primary.Executed.Set().Count()
-	if h.committed > before+ownTransactions {
-		h.now.ClientsCommit = before > 0
+	isBusy := h.committed > before+ownTransactions
+	h.now.ClientsCommit = isBusy && before > 0
+	if isBusy && time.Since(h.listedAt) < listBusyEvery {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, measureLimit)
 	defer cancel()
-	h.now.LockedWrites, err = h.Servers.CheckCommits(ctx, primary.Addr)
+	found, err := h.Servers.CheckCommits(ctx, primary.Addr)
+	h.now.LongStatements, h.listedAt = found.Long, time.Now()
+	if isBusy {
+		return nil
+	}
+	h.now.LockedWrites = found.Locked
 	return err
 }
 
@@ -434,7 +445,7 @@ type Heartbeater interface {
 	WriteHeartbeat(ctx context.Context, addr topology.Addr, cluster string, epoch, last uint64) (model.HeartbeatRows,
 		error)
 	TestCommit(ctx context.Context, addr topology.Addr) error
-	CheckCommits(ctx context.Context, addr topology.Addr) (locked int, err error)
+	CheckCommits(ctx context.Context, addr topology.Addr) (mysql.ClientWrites, error)
 	Inspect(ctx context.Context, addr topology.Addr, isReplica bool) (model.Blockage, error)
 	ExplainStall(ctx context.Context, addr topology.Addr, lasts time.Duration) (mysql.StalledServer, error)
 	ReadHeartbeats(ctx context.Context, addr topology.Addr, cluster string, last uint64) (model.HeartbeatRows, error)

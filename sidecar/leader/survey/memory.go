@@ -22,6 +22,7 @@ type Memory struct {
 	restored  topology.Addr // see ExpectNewIdentity
 	Watch     model.ObservedWriter
 	claims    []model.Claim
+	symptoms  model.Symptoms
 	firstSeen model.FirstSeen
 	intent    uint64                       // epoch of the intent in seen
 	route     uint64                       // epoch of the route in seen
@@ -41,7 +42,15 @@ func (m *Memory) Remember(c *model.Input, now time.Time) {
 	defer m.mu.Unlock()
 	m.Watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
 	c.ActiveFindings, c.ObservedWriter, c.Claims = m.Findings, m.Watch, m.claims
+	c.Symptoms = m.symptoms
 	m.NoteSeen(c, now)
+}
+
+// NoteSymptoms stores the symptoms for the next inputs.
+func (m *Memory) NoteSymptoms(s model.Symptoms) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.symptoms = s
 }
 
 // NoteSeen adds to an input when this leader first saw its intent and its route. Call it after they

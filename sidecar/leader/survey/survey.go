@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -45,8 +46,8 @@ type Survey struct {
 	Peer     func(name string) Peer
 	Tests    *preflight.Tests
 	Troubles func() []string // of this node
-	// MissingUsers returns the users that the proxies of a cluster lack, by node. It may be nil.
-	MissingUsers func(cluster string) map[string][]string
+	// MissingUsers returns the users that proxies lack. It may be nil.
+	MissingUsers func() doctor.MissingUsers
 	// Publications returns the state of a cluster's data in each store.
 	Publications func(cluster string) []topology.Publication
 	Asking       async.Limit // simultaneous requests to other nodes
@@ -105,10 +106,14 @@ func (s *Survey) addMissingUsers(snapshot *topology.Snapshot) {
 	if s.MissingUsers == nil {
 		return
 	}
-	missing := s.MissingUsers(snapshot.Cluster)
+	missing := s.MissingUsers()
 	for n := range snapshot.Proxies {
-		users := missing[snapshot.Proxies[n].Node]
-		snapshot.Proxies[n].MissingUsers = users[:min(len(users), most)]
+		p := &snapshot.Proxies[n]
+		users := missing.Of[snapshot.Cluster][p.Node]
+		p.MissingUsers = users[:min(len(users), most)]
+		p.RefusesUsers = slices.ContainsFunc(users, func(name string) bool {
+			return slices.Contains(missing.Expected[p.Node], name)
+		})
 	}
 }
 

@@ -1,0 +1,95 @@
+package assess
+
+import (
+	"slices"
+	"time"
+
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
+)
+
+const (
+	// keptCheckpoints cover twice readers.max_lag.
+	keptCheckpoints = 32
+	// firstReaderDelay is how long a failed reader gets no reads. It is longer than a proxy reports
+	// an old failure, and doubles up to readerDoublings times.
+	firstReaderDelay, readerDoublings = 15 * time.Second, 4
+	// readerForgivenAfter is when a reader that has worked since starts with the first delay again.
+	readerForgivenAfter = 10 * time.Minute
+)
+
+// NextCheckpoints returns the checkpoints after the present reading of the primary.
+func (c *Cluster) NextCheckpoints() []model.Checkpoint {
+	list := c.Symptoms.Checkpoints
+	spacing := max(time.Second, 2*c.Policy.Readers.MaxLag.D()/keptCheckpoints)
+	isDue := len(list) == 0 || (c.Primary.Fresh() && c.Primary.ReadAt.Sub(list[len(list)-1].At) >= spacing)
+	if !isDue || !c.Primary.Fresh() || !c.UsesGTID {
+		return list
+	}
+	isNeeded := func(x model.Checkpoint) bool {
+		return slices.ContainsFunc(c.Others(), func(s *Server) bool { return c.lacks(s, x) })
+	}
+	for len(list) >= keptCheckpoints || (len(list) > 1 && !isNeeded(list[1])) {
+		list = list[1:]
+	}
+	return append(slices.Clip(list), model.Checkpoint{At: c.Primary.ReadAt, Executed: c.Primary.state.Executed})
+}
+
+func (c *Cluster) lacks(s *Server, x model.Checkpoint) bool {
+	return s.WasRead() && c.CountMissing(s.Received, x.Executed) > 0
+}
+
+// ReceiveLag returns for how long the primary has had a transaction that a replica has yet to
+// receive; if false, it is at least that. Seconds_Behind_Source does not count such transactions.
+func (c *Cluster) ReceiveLag(s *Server) (lag time.Duration, isKnown bool) {
+	list := c.Symptoms.Checkpoints
+	if !c.Primary.WasRead() || s == c.Primary {
+		return 0, true
+	}
+	n := slices.IndexFunc(list, func(x model.Checkpoint) bool { return c.lacks(s, x) })
+	if n < 0 {
+		return 0, true
+	}
+	// The data of a replica do not age after the death of the primary.
+	lag = min(s.ReadAt.Sub(list[n].At), c.Primary.ReadAt.Sub(list[n].At))
+	if lag < time.Second { // the readings of two servers are never of the same moment
+		return 0, true
+	}
+	return lag, n > 0
+}
+
+// NextFailedReaders returns the failed readers after the present reports of the proxies. Agents do
+// not count, because all proxies get the route.
+func (c *Cluster) NextFailedReaders() []model.FailedReader {
+	now := c.Snapshot.TakenAt
+	list := xslices.Filter(c.Symptoms.FailedReaders, func(x model.FailedReader) bool {
+		return now.Sub(x.Until) < readerForgivenAfter
+	})
+	if c.Intent != nil || c.Observed {
+		return list
+	}
+	for _, s := range c.Others() {
+		p, fails := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
+			return !p.Agent && p.AlwaysFails(s.Addr, false) && !p.FailureAt(s.Addr, false).Lagged
+		})
+		if !fails || !s.Fresh() || !c.Snapshot.Route.Serves(s.Addr) || c.FailedReader(s.Addr) != nil {
+			continue
+		}
+		isOwn := func(x model.FailedReader) bool { return x.Server == s.Addr }
+		last, _ := xslices.Find(list, isOwn)
+		list = append(slices.DeleteFunc(list, isOwn), model.FailedReader{Server: s.Addr, Node: p.Node,
+			Count: last.Count + 1, Until: now.Add(firstReaderDelay << min(last.Count, readerDoublings))})
+	}
+	return list
+}
+
+// FailedReader returns why a replica should get no reads for now; nil if no proxy has failed there.
+func (c *Cluster) FailedReader(a topology.Addr) *model.FailedReader {
+	for n := range c.Symptoms.FailedReaders {
+		if x := &c.Symptoms.FailedReaders[n]; x.Server == a && x.Until.After(c.Snapshot.TakenAt) {
+			return x
+		}
+	}
+	return nil
+}
