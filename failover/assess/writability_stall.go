@@ -57,7 +57,7 @@ func (c *Cluster) StallOf() *model.Stall {
 // it does, or if that is unknown. If no sidecar reaches it, its replicas show that.
 func (c *Cluster) StoppedWrites() *model.Stall {
 	if !c.isReachedOnlyByReplicas() {
-		return c.StallOf()
+		return c.withReleases(c.StallOf())
 	}
 	s := &model.Stall{Since: c.Primary.ReadAt, Seen: c.Snapshot.TakenAt, Cause: topology.CauseTimeout}
 	for _, r := range c.DirectReplicas {
@@ -69,6 +69,31 @@ func (c *Cluster) StoppedWrites() *model.Stall {
 		return nil
 	}
 	return s
+}
+
+// withReleases extends a stall back to Remora's first release of waiting commits, if the commits
+// have waited again at once after the last one. It accepts nil.
+func (c *Cluster) withReleases(s *model.Stall) *model.Stall {
+	const longestSeries = 30 * time.Second
+	if s == nil || !c.FollowsRelease(s.Since) {
+		return s
+	}
+	longer := *s
+	if first := c.lastRelease().First; first.Before(s.Since) && s.Since.Sub(first) < longestSeries {
+		longer.Since = first
+	}
+	return &longer
+}
+
+// FollowsRelease reports whether a time is not later than the first heartbeat after Remora's last
+// release of waiting commits.
+func (c *Cluster) FollowsRelease(at time.Time) bool {
+	t := c.lastRelease()
+	return t != nil && at.Sub(t.Last) < c.Policy.Heartbeat.Interval.D()+time.Second
+}
+
+func (c *Cluster) lastRelease() *model.Attempt {
+	return c.LastTry(model.Step{Kind: model.ReleaseCommits, Target: c.PrimaryAddr})
 }
 
 // isReachedOnlyByReplicas reports whether no sidecar can open a TCP connection to a primary that is

@@ -142,8 +142,8 @@ func difference[V any](now, before map[string]V, same func(a, b V) bool) map[str
 // that change with each transaction, such as GTID sets and positions, and values that change with
 // time.
 func viewChanged(a, b topology.View) bool {
-	if a.Reach != b.Reach || a.Failures != b.Failures || !hasSameError(&a, &b) ||
-		(a.State == nil) != (b.State == nil) {
+	hasSameResult := a.Reach == b.Reach && a.Failures == b.Failures && a.IsUnconnected == b.IsUnconnected
+	if !hasSameResult || !hasSameError(&a, &b) || (a.State == nil) != (b.State == nil) {
 		return true
 	}
 	if a.State == nil {

@@ -136,6 +136,8 @@ func init() { // some of the functions read the table
 			cutsOff | hitsClients, cutFromServers},
 		"cut-from-primary": {"the host does not reach the present primary", server | sidecar, "", network, true,
 			disturbs | hitsClients, cutFromPrimary},
+		"lose-connection": {"the packets of the open replication connection are lost", server, "", network, true,
+			disturbs, loseConnection},
 		"block-incoming": {"connections to one port of the host are lost", server | sidecar, portText, network, true,
 			cutsOff | hitsClients, blockIncoming},
 		"block-outgoing": {"connections from the host to one port are lost", server | sidecar, portText, network, true,

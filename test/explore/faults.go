@@ -3,6 +3,7 @@ package explore
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -161,6 +162,21 @@ func cutFromServers(ctx context.Context, r *run, c call) (undo, error) {
 
 func cutFromPrimary(ctx context.Context, r *run, c call) (undo, error) {
 	return r.cut(ctx, lab.Partition(hostsOf(c.component), hostsOf(r.primary()))...)
+}
+
+// loseConnection is a firewall that has forgotten one connection.
+func loseConnection(ctx context.Context, r *run, c call) (undo, error) {
+	peers, err := query(ctx, r.primary(), "SELECT host FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'")
+	cut := lab.Cut{From: hostsOf(r.primary()), To: hostsOf(c.component)}
+	for _, row := range peers {
+		if peer, err := netip.ParseAddrPort(row[0]); err == nil && peer.Addr().String() == c.host.IP {
+			cut.Ports = append(cut.Ports, int(peer.Port()))
+		}
+	}
+	if len(cut.Ports) == 0 {
+		return nil, errors.Join(err, errors.New("the primary lists no dump thread for this server"))
+	}
+	return r.cut(ctx, cut)
 }
 
 func silenceDNS(_ context.Context, r *run, _ call) (undo, error) {

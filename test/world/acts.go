@@ -141,6 +141,9 @@ func (a acts) Do(ctx context.Context, step model.Step) error {
 func (a acts) announce(ctx context.Context, s *server, step model.Step) error {
 	s.w.mu.Lock()
 	running := model.Threads{Receiver: s.source != "" && !s.followsUpstream() && s.io != topology.ThreadNo}
+	if s.source == "" && step.Kind == model.Repoint { // a new channel stays stopped if the step fails
+		running.Receiver = !step.Limits.KeepsReceiver
+	}
 	s.w.mu.Unlock()
 	change := model.Change{Stops: running}
 	switch step.Kind {

@@ -74,13 +74,15 @@ const (
 
 // The kinds of faults that only measurements show, see [Options.IsJudged].
 const (
-	Overload      FaultKind = "overload"                   // slow reads leave no room for a write
-	ChangeSchema  FaultKind = "run a long ALTER on"        // it locks the table of the clients
-	StallDisk     FaultKind = "stall the disk of"          // commits hang, and sessions pile up
-	StallSilently FaultKind = "stall, without a trace,"    // writes hang before their commit
-	SlowLogin     FaultKind = "slow down the logins to"    // open connections still work
-	ChangeAddress FaultKind = "change the IP address of"   // replicas still try the old one
-	LoseDNS       FaultKind = "silence the name server of" // a node; open connections still work
+	Overload       FaultKind = "overload"                           // slow reads leave no room for a write
+	ChangeSchema   FaultKind = "run a long ALTER on"                // it locks the table of the clients
+	StallDisk      FaultKind = "stall the disk of"                  // commits hang, and sessions pile up
+	StallSilently  FaultKind = "stall, without a trace,"            // writes hang before their commit
+	IgnoreAcks     FaultKind = "stop the ACK receiver of"           // its replicas get all commits, which still wait
+	LoseConnection FaultKind = "lose the replication connection of" // a new one works
+	SlowLogin      FaultKind = "slow down the logins to"            // open connections still work
+	ChangeAddress  FaultKind = "change the IP address of"           // replicas still try the old one
+	LoseDNS        FaultKind = "silence the name server of"         // a node; open connections still work
 )
 
 // String describes the fault in one line: "3.2s: freeze a for 4s".
@@ -201,7 +203,9 @@ func (w *World) strikeServer(f Fault, n int, s *server) func() {
 		return set(failsActs)
 	case TakeLock, KeepLock, TakeConnections:
 		return s.block(f.Kind)
-	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress:
+	case LoseConnection:
+		s.loseConnection()
+	case Overload, ChangeSchema, StallDisk, StallSilently, SlowLogin, ChangeAddress, IgnoreAcks:
 		return w.afflict(ailment{f.Kind, s.host})
 	case Relocate:
 		move := model.Move{Server: s.addr, Action: model.MoveRelocate, Source: w.serverNamed(f.OtherSide[0]).addr}

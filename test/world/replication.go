@@ -39,6 +39,15 @@ func (s *server) stopIO() {
 	}
 }
 
+// loseConnection ends all traffic of the IO thread. Both sides still show it as connected.
+func (s *server) loseConnection() {
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	if s.ioStop != nil {
+		s.ioStop()
+	}
+}
+
 // failIO stops the IO thread with an error.
 func (s *server) failIO(why string) {
 	s.stopIO()
@@ -177,7 +186,7 @@ func (s *server) fetch(ctx context.Context, src *server, born int, t *txn) bool 
 	}
 	s.w.mu.Lock()
 	defer s.w.mu.Unlock()
-	if src.up && src.born == born && ctx.Err() == nil {
+	if src.up && src.born == born && ctx.Err() == nil && !src.suffers(IgnoreAcks) {
 		src.acknowledge(t, s.addr)
 	}
 	return true

@@ -102,6 +102,8 @@ var truths = map[FaultKind]truth{
 	ChangeSchema:       {"lock schema_change", ""},
 	StallDisk:          {"storage", unrepaired},
 	StallSilently:      {"unknown", unrepaired},
+	IgnoreAcks:         {"acknowledgement", unrepaired},
+	LoseConnection:     {"not_receiving", unrepaired},
 	SlowLogin:          {"timeout", unrepaired},
 	ChangeAddress:      {"not_receiving", unrepaired},
 	LoseDNS:            {"name_resolution", unrepaired},

@@ -125,15 +125,16 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 
 // reconnect proposes to restart the IO thread of a silent replica, or to wait while Remora does.
 func reconnect(c *assess.Cluster, s *assess.Server) []advice.Action {
-	if !c.NeedsReconnect(s) || s.Channel().SQL != topology.ThreadYes || s.MultiSource() {
-		return nil // otherwise MariaDB could delete the relay log
+	x := s.Channel()
+	// With a stopped SQL thread, MariaDB would delete the relay log.
+	if !c.NeedsReconnect(s) || x.SQL != topology.ThreadYes || repair.WhyNotRestart(c, s, x) != nil {
+		return nil
 	}
-	if slices.ContainsFunc(repair.Repairs(c), func(step model.Step) bool { return step.Reconnect }) {
+	if c.RefuseInactive() == nil && c.Policy.Repair.BrokenReplication {
 		return []advice.Action{advice.Wait.Now().Saying("Remora is reconnecting the replicas")}
 	}
 	start := c.Traits.StartReplica + " IO_THREAD"
-	return []advice.Action{advice.StartReplication.On(s.Addr).
-		Running("%s; %s", strings.Replace(start, "START", "STOP", 1), start)}
+	return []advice.Action{advice.Reconnect.On(s.Addr).Running("%s; %s", strings.Replace(start, "START", "STOP", 1), start)}
 }
 
 func failsToConnect(c *assess.Cluster, s *assess.Server) bool {

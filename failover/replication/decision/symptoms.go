@@ -16,7 +16,8 @@ func NextSymptoms(c *assess.Cluster) model.Symptoms {
 		return next
 	}
 	next.IsReplaceable = c.Intent == nil && c.IsStallOfPrimary() && hasLosslessSuccessor(c)
-	if !next.IsReplaceable {
+	// After a release, the replicas are behind for a moment.
+	if !next.IsReplaceable && !c.FollowsRelease(c.Snapshot.TakenAt) {
 		next.IrreplaceableAt = c.Snapshot.TakenAt
 	}
 	return next

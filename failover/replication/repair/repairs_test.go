@@ -1,7 +1,6 @@
 package repair_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -240,49 +239,6 @@ func TestRepairsOfTheWriter(t *testing.T) {
 				t.Errorf("the finding says %q", sentence)
 			}
 		})
-	}
-}
-
-func TestAReplicaReconnectsOnlyIfItsSourceHasClosedTheConnection(t *testing.T) {
-	silent := func(d time.Duration, listed ...topology.Addr) *scene.Builder {
-		return scene.Primary("a").Replica("b").Replica("c").
-			Change("a", func(st *topology.State) { st.Replicas = listed }).
-			Change("c", func(st *topology.State) {
-				st.Sources[0].Silence, st.ReportedAs = (*topology.Duration)(&d), scene.At("c")
-			})
-	}
-	lostAnd := func(change func(*topology.State)) *scene.Builder {
-		return silent(time.Minute, scene.At("b")).Change("c", change)
-	}
-	sameID := func(st *topology.State) { st.ServerID = 7 }
-	lost := func() *scene.Builder { return silent(6*time.Second, scene.At("b")) }
-	for name, tt := range map[string]struct {
-		b    *scene.Builder
-		want bool
-	}{
-		"the source lists only the other replica": {lost(), true},
-		"the silence is short":                    {silent(time.Second, scene.At("b")), false},
-		"the source is sending a large event":     {silent(time.Minute, scene.At("b"), scene.At("c")), false},
-		"a replica has no report_host":            {lostAnd(func(st *topology.State) { st.ReportedAs = "" }), false},
-		"two replicas have the same report_host": {lostAnd(func(st *topology.State) { st.ReportedAs = scene.At("b") }),
-			false},
-		"the source sends no heartbeats": {lostAnd(func(st *topology.State) { st.Sources[0].HeartbeatPeriod = 0 }), false},
-		"a transaction is arriving": {lostAnd(func(st *topology.State) {
-			st.Sources[0].PartialTransaction = true
-		}), false},
-		"a replica has an unknown name":         {silent(time.Minute, scene.At("x")), false},
-		"it would disconnect the other replica": {lostAnd(sameID).Change("b", sameID), false},
-		"the source is down":                    {lost().Kill("a"), false},
-		"the replica is in downtime":            {lost().Downtime("c"), false},
-		"the policy forbids it": {lost().Repair(func(r *policy.Repair) { r.BrokenReplication = false }),
-			false},
-		"a restart could discard the relay log": {
-			lost().Change("c", func(st *topology.State) { st.Sources[0].SQL = topology.ThreadNo }), false},
-	} {
-		steps := repair.Repairs(tt.b.Assessed())
-		if slices.ContainsFunc(steps, func(s model.Step) bool { return s.Reconnect }) != tt.want {
-			t.Errorf("%s: repairs are %v", name, steps)
-		}
 	}
 }
 
