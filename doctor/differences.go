@@ -221,12 +221,17 @@ func (c *comparison) compareExistence(d difference, kind differenceKind, what st
 		}
 	}
 	if len(having) > 0 && len(d.nodes) > 0 {
-		d.isException = len(d.nodes) <= len(having)
+		// Whoever has the token of the agents can register many, so they cannot outvote the voters.
+		d.isException = 2*len(having) >= len(proxies) && 2*countVoters(having) >= countVoters(proxies)
 		d.kind, d.sentence = kind, fmt.Sprintf("%s is missing on %s, but exists on %s", what, someNodes(d.nodes),
 			someNodes(xslices.Map(having, func(p NodeSetup) string { return p.Node })))
 		c.found = append(c.found, d)
 	}
 	return having
+}
+
+func countVoters(proxies []NodeSetup) int {
+	return len(xslices.Filter(proxies, func(p NodeSetup) bool { return !p.IsAgent }))
 }
 
 // variants groups the nodes by a value, the largest group first. An empty value is unknown.

@@ -128,6 +128,20 @@ func TestEachDifferenceIsFound(t *testing.T) {
 			if isReported != (!hasApp(p) && slices.ContainsFunc(proxies, hasApp)) {
 				t.Fatalf("seed %d: app is reported as missing on %s: %t", seed, p.Node, isReported)
 			}
+			lacking := len(slices.DeleteFunc(slices.Clone(proxies), hasApp))
+			isExpected := slices.Contains(FindMissingUsers(proxies, twoClusters).Expected[p.Node], "app")
+			if isExpected != (isReported && lacking <= len(proxies)/2) {
+				t.Fatalf("seed %d: %d of %d proxies lack app, and %s must have it: %t", seed, lacking, len(proxies), p.Node, isExpected)
+			}
 		}
+	}
+}
+
+func TestAgentsCannotMakeAVoterAnException(t *testing.T) {
+	invented := &Setup{Users: []SetupUser{{Name: "app", Group: twoClusters["main"].Writer}}}
+	proxies := []NodeSetup{{Node: "voter", Setup: &Setup{}},
+		{Node: "x", IsAgent: true, Setup: invented}, {Node: "y", IsAgent: true, Setup: invented}}
+	if missing := FindMissingUsers(proxies, twoClusters); len(missing.Of["main"]) != 1 || len(missing.Expected) > 0 {
+		t.Errorf("%+v", missing)
 	}
 }

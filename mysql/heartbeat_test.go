@@ -117,9 +117,9 @@ func TestAClientShowsAStallWithoutAHeartbeat(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- p.Exec(ctx, "/* shop */ INSERT INTO lab.writes VALUES (1, 1)") }()
 	eventually(t, "the waiting client to be found", func() (bool, string) {
-		locked, stall := s.CheckCommits(ctx, addr(p))
+		writes, stall := s.CheckCommits(ctx, addr(p))
 		found, err := s.ExplainStall(ctx, addr(p), time.Second)
-		return locked == 1 && errors.Is(stall, ErrCannotCommit) && found.Cause == topology.CauseLock,
+		return writes.Locked == 1 && errors.Is(stall, ErrCannotCommit) && found.Cause == topology.CauseLock,
 			fmt.Sprint(stall, found, err)
 	})
 	_, err = backup.ExecContext(ctx, "UNLOCK TABLES")

@@ -23,7 +23,7 @@ const (
 	// usersEvery is the time between two readings of the users, and maxUsers limits them in a report.
 	usersEvery, maxUsers = 5 * time.Second, 100
 
-	readPool = "SELECT hostgroup, srv_host, srv_port, status, ConnERR, Queries, ConnUsed" +
+	readPool = "SELECT hostgroup, srv_host, srv_port, status, ConnERR, Queries, ConnUsed, ConnOK, Bytes_data_recv" +
 		" FROM stats_mysql_connection_pool WHERE status <> 'OFFLINE_HARD'"
 	// shunnedByLag is the status that ends only when ProxySQL's monitor measures less lag.
 	shunnedByLag = "SHUNNED_REPLICATION_LAG"
@@ -41,6 +41,7 @@ type counters struct {
 	isShunned, isLagged    bool
 	isUnused               bool // it gets no new sessions, and has none
 	connectErrors, queries int
+	connects, rowBytes     int // an error or an OK packet adds no bytes
 }
 
 // usage is what ProxySQL has experienced with a server.
@@ -51,12 +52,19 @@ type usage struct {
 	// mixed counts the readings with both errors and queries, until there is no error for
 	// failureLasts.
 	mixed int
-	isNew bool // it has just joined the hostgroup, so there is no reading to compare with
+	// unanswered counts the last readings in which the server got statements and returned no row,
+	// while it was shunned or needed a new connection for each. Queries counts attempts.
+	unanswered int
+	isNew      bool // it has just joined the hostgroup, so there is no reading to compare with
 }
 
 // isIntermittent reports whether errors and queries alternate. The beginning and the end of a
 // single failure can each have both.
 func (u *usage) isIntermittent() bool { return u.mixed >= 3 }
+
+// givesNoAnswers reports whether a reader accepts logins and then ends the connections, as after a
+// failed init_connect. A writer need not return rows.
+func (u *usage) givesNoAnswers() bool { return u.unanswered >= 3 }
 
 // after returns the usage after a reading. A success ends a single failure, but not one that keeps
 // coming back.
@@ -75,6 +83,13 @@ func (u usage) after(now time.Time, c counters, isGroupUsed bool) usage {
 		u.since, u.last = cmp.Or(u.since, now), now
 	case u.isLagged, hasQueries && !u.isIntermittent():
 		u.since, u.last = time.Time{}, time.Time{}
+	}
+	usesNewConnections := c.connects-u.connects >= c.queries-u.queries
+	switch {
+	case hasQueries && c.rowBytes == u.rowBytes && (c.isShunned || usesNewConnections):
+		u.unanswered, u.failedAt = u.unanswered+1, now
+	case hasQueries:
+		u.unanswered = 0
 	}
 	if hasErrors {
 		u.failedAt = now
@@ -129,9 +144,11 @@ func (e *experience) interval() time.Duration {
 // failures returns the servers of a route that fail in its hostgroups.
 func (e *experience) failures(route topology.Route, hg Hostgroups) (list []topology.ServerFailure) {
 	add := func(hostgroup int, a topology.Addr) {
-		if u := e.of[poolKey{hostgroup, a}]; u.last.Sub(u.since) >= failingFor || u.isIntermittent() {
+		u := e.of[poolKey{hostgroup, a}]
+		isMute := hostgroup != hg.Writer && u.givesNoAnswers()
+		if isMute || u.last.Sub(u.since) >= failingFor || u.isIntermittent() {
 			list = append(list, topology.ServerFailure{Server: a, Writer: hostgroup == hg.Writer, Shunned: u.isShunned,
-				Lagged: u.isLagged, IsIntermittent: u.isIntermittent()})
+				Lagged: u.isLagged, IsIntermittent: u.isIntermittent() && !isMute})
 		}
 	}
 	add(hg.Writer, route.Writer)
@@ -204,7 +221,7 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	if began.Sub(a.experience.at) < a.experience.interval() {
 		return nil
 	}
-	pool, err := a.query(ctx, 7, statement{"read the connection pool", readPool})
+	pool, err := a.query(ctx, 9, statement{"read the connection pool", readPool})
 	if err != nil {
 		return err
 	}
@@ -215,7 +232,8 @@ func (a *Admin) readStatistics(ctx context.Context) error {
 	for _, r := range pool {
 		n := ints(r[4:])
 		reading[keyOf(r)] = counters{isShunned: r[3] != string(online) && r[3] != string(offlineSoft), connectErrors: n[0],
-			isLagged: r[3] == shunnedByLag, queries: n[1], isUnused: r[3] == string(offlineSoft) && n[2] == 0}
+			isLagged: r[3] == shunnedByLag, queries: n[1], isUnused: r[3] == string(offlineSoft) && n[2] == 0,
+			connects: n[3], rowBytes: n[4]}
 	}
 	a.experience.note(time.Now(), reading)
 	a.experience.took = [3]time.Duration{time.Since(began), a.experience.took[0], a.experience.took[1]}

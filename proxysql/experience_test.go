@@ -32,6 +32,30 @@ func TestAServerFailsOnlyIfClientsExperienceThat(t *testing.T) {
 	}
 }
 
+func TestAReaderFailsIfItsStatementsGetNoAnswers(t *testing.T) {
+	for name, tc := range map[string]struct {
+		at    func(n int) counters
+		fails bool
+	}{
+		"it returns rows":                 {func(n int) counters { return counters{queries: n, connects: n, rowBytes: n} }, false},
+		"its results are empty":           {func(n int) counters { return counters{queries: n} }, false},
+		"its pool is being filled":        {func(n int) counters { return counters{queries: n, connects: min(n, 2)} }, false},
+		"each connection ends after one":  {func(n int) counters { return counters{queries: n, connects: n} }, true},
+		"it is shunned, and tried anyway": {func(n int) counters { return counters{queries: n, isShunned: true} }, true},
+		"it answers again":                {func(n int) counters { return counters{queries: n, connects: n, rowBytes: n / 5} }, false},
+	} {
+		var e experience
+		for n := range 6 {
+			e.note(time.Unix(int64(n), 0), map[poolKey]counters{
+				{tens.Writer, "db1:3306"}: tc.at(n), {tens.Reader, "db1:3306"}: tc.at(n)})
+		}
+		got := e.failures(topology.Route{Writer: "db1:3306", Readers: []topology.Reader{{Addr: "db1:3306"}}}, tens)
+		if len(got) > 0 != tc.fails || (tc.fails && got[0].Writer) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
 func TestSlowStatisticsDoNotDelayTheReportOfAFailure(t *testing.T) {
 	const fast, slow = time.Millisecond, time.Second
 	for name, tc := range map[string]struct {

@@ -84,6 +84,8 @@
 //   - What should an operator do? explain.advise
 //   - Can clients write? diagnosis.writesOnServer for the primary, then Writes.Through for the
 //     proxies
+//   - Does the primary confirm commits? Cluster.StoppedWrites
+//   - Would a failover end that without a loss? decision.NextSymptoms
 //   - When has the primary committed? model.SeenCommits
 //   - How does an old primary encrypt its replication? Cluster.TLSFor
 //   - Which part of an error may be shown? sqltext.ErrorMessage, sqltext.ApplierError,
@@ -122,9 +124,10 @@
 // taints, such as a truncated binary log, end with a clone or with
 // `remora server rejoin --restored`.
 //
-// A doubt is weaker (failover/assess/doubts.go). It changes the rank and the statements, but not
-// the guarantee, the reads or the acknowledgements. A change counts as a person's only while the
-// record has a watch: the replica had a source in this run, and Remora has not changed it since.
+// A doubt is weaker (failover/assess/doubts.go). It changes the rank, the reads and the
+// statements, but not the guarantee or the acknowledgements. A change counts as a person's only
+// while the record has a watch: the replica had a source in this run, and Remora has not changed it
+// since.
 //
 // # Members of a cluster
 //

@@ -16,8 +16,8 @@ import (
 // although nothing is wrong with that history. It names all that Remora has seen; nil if there is
 // nothing. The server may be nil, unreadable or the primary.
 //
-// A doubt changes the rank and the statements, and refuses a switchover. It is no part of
-// [Cluster.Guarantee], which is about the history.
+// A doubt changes the rank, the reads and the statements, and refuses a switchover. It is no part
+// of [Cluster.Guarantee], which is about the history.
 func (c *Cluster) WhyDoubted(s *Server) *reason.Reason {
 	return reason.Join(xslices.Map(c.DoubtsAbout(s), func(d model.Doubt) string { return describeDoubt(s, &d) }), "; ")
 }
