@@ -3640,6 +3640,16 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Checkpoint is what the primary had executed at a time. */
+        Checkpoint: {
+            /**
+             * Format: date-time
+             * @description At is the time of the reading.
+             */
+            at: string;
+            /** @description Executed is the GTID set. */
+            executed: string;
+        };
         /** @description Claim is a set of transactions that a replica has executed and that claim to be from the primary. */
         Claim: {
             /** @description Server is the address of the server, as host:port. */
@@ -4140,6 +4150,20 @@ export interface components {
             /** @description Error describes the failure. */
             error: string;
         };
+        /** @description FailedReader is a replica that has lost its reads, because a proxy got only failures from it. */
+        FailedReader: {
+            /** @description Server is the address of the server, as host:port. */
+            server: string;
+            /** @description Node is the node of that proxy. */
+            node: string;
+            /**
+             * Format: date-time
+             * @description Until is when the replica gets reads again.
+             */
+            until: string;
+            /** @description Count is how often that has happened in a row. */
+            count: number;
+        };
         /** @description Finding is a problem found in a snapshot. */
         Finding: {
             /** @description Code is the kind of problem. `remora explain` describes each code. */
@@ -4317,6 +4341,8 @@ export interface components {
              *     measurement.
              */
             clients_commit?: boolean;
+            /** @description LongStatements are the largest groups of writes and schema changes that have run for long. */
+            long_statements?: components["schemas"]["Load"][];
             /** @description Blockages are what delays the writes of the primary, or the appliers of replicas. */
             blockages?: components["schemas"]["Blockage"][];
             /**
@@ -4478,6 +4504,8 @@ export interface components {
             observed_writer?: components["schemas"]["ObservedWriter"];
             /** @description See the description of FirstSeen. */
             first_seen?: components["schemas"]["FirstSeen"];
+            /** @description See the description of Symptoms. */
+            symptoms?: components["schemas"]["Symptoms"];
             /** @description Claims are the transactions of replicas that the leader has not found on the primary yet. */
             claims?: components["schemas"]["Claim"][];
             /** @description FailedChecks are the reasons why the last attempt to manage a new cluster was refused. */
@@ -5263,8 +5291,8 @@ export interface components {
             /** @description Interval is the time between two rows of the heartbeat table. 0: the leader writes nothing. */
             interval: string;
             /**
-             * @description FailoverAfter is how long a primary may commit nothing for no known reason before Remora
-             *     replaces it. 0: Remora only prints the command.
+             * @description FailoverAfter is how long a primary may confirm no commit before Remora replaces it. A
+             *     failover that can lose transactions waits at least 30 s. 0: Remora only prints the command.
              */
             failover_after: string;
             /** @description LagQuery replaces the heartbeats as the measure of lag. It returns seconds. */
@@ -6889,6 +6917,21 @@ export interface components {
             /** @description AckWait is true if the server was a semi-sync source. */
             ack_wait?: boolean;
         };
+        /** @description Symptoms is what the leader remembers of the writes and the reads of a cluster, whatever the cause of a failure is. */
+        Symptoms: {
+            /** @description IsReplaceable is true if writes have stopped, and a failover without loss would help. */
+            is_replaceable?: boolean;
+            /**
+             * Format: date-time
+             * @description IrreplaceableAt is the last time at which writes were stopped, and such a failover would not
+             *     have helped.
+             */
+            irreplaceable_at?: string;
+            /** @description Checkpoints are recent GTID sets of the primary, the oldest first. */
+            checkpoints?: components["schemas"]["Checkpoint"][];
+            /** @description FailedReaders are the replicas that a proxy has recently failed to use. */
+            failed_readers?: components["schemas"]["FailedReader"][];
+        };
         /** @description TableEngine is a table with its storage engine. */
         TableEngine: {
             /** @description Database is the database of the table. */
@@ -7420,6 +7463,11 @@ export interface components {
              *     Only the leader sets them.
              */
             missing_users?: string[];
+            /**
+             * @description RefusesUsers is true if the proxy lacks a user that at least half of the proxies have. Only the
+             *     leader sets it.
+             */
+            refuses_users?: boolean;
             /**
              * @description OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
              *     those of the cluster.
@@ -8003,6 +8051,8 @@ export interface components {
             cause?: string;
             /** @description AcceptsLogin is true if the probe has logged in, and only its query has timed out. */
             accepts_login?: boolean;
+            /** @description IsUnconnected is true if the probe could not open a TCP connection. */
+            is_unconnected?: boolean;
             /**
              * @description IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
              *     each connection since.
@@ -8246,6 +8296,7 @@ export type Cause = components['schemas']['Cause'];
 export type Check = components['schemas']['Check'];
 export type CheckReply = components['schemas']['CheckReply'];
 export type CheckRequest = components['schemas']['CheckRequest'];
+export type Checkpoint = components['schemas']['Checkpoint'];
 export type Claim = components['schemas']['Claim'];
 export type Cloning = components['schemas']['Cloning'];
 export type ClusterRow = components['schemas']['ClusterRow'];
@@ -8278,6 +8329,7 @@ export type EventsReply = components['schemas']['EventsReply'];
 export type Expiry = components['schemas']['Expiry'];
 export type ExtraGTIDs = components['schemas']['ExtraGTIDs'];
 export type FailedQuery = components['schemas']['FailedQuery'];
+export type FailedReader = components['schemas']['FailedReader'];
 export type Finding = components['schemas']['Finding'];
 export type FindingCount = components['schemas']['FindingCount'];
 export type FirstSeen = components['schemas']['FirstSeen'];
@@ -8409,6 +8461,7 @@ export type StepResult = components['schemas']['StepResult'];
 export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
+export type Symptoms = components['schemas']['Symptoms'];
 export type TableEngine = components['schemas']['TableEngine'];
 export type TableNames = components['schemas']['TableNames'];
 export type Taint = components['schemas']['Taint'];
