@@ -129,7 +129,7 @@ func (c *Cluster) CanWriterServe(writer topology.Addr) bool {
 
 // IsSecondChoice reports whether a replica gets reads only if no other server can answer them.
 func (c *Cluster) IsSecondChoice(s *Server) bool {
-	return c.FailedReader(s.Addr) != nil || len(c.DoubtsAbout(s)) > 0
+	return c.IsSuspendedReader(s.Addr) || len(c.DoubtsAbout(s)) > 0
 }
 
 // LastResort returns the running replicas whose data are trusted, however old they are. They get

@@ -15,6 +15,8 @@ const (
 	// firstReaderDelay is how long a failed reader gets no reads. It is longer than a proxy reports
 	// an old failure, and doubles up to readerDoublings times.
 	firstReaderDelay, readerDoublings = 15 * time.Second, 4
+	// readerTrial is how long it must then work before Remora relies on it.
+	readerTrial = 10 * time.Second
 	// readerForgivenAfter is when a reader that has worked since starts with the first delay again.
 	readerForgivenAfter = 10 * time.Minute
 )
@@ -73,7 +75,7 @@ func (c *Cluster) NextFailedReaders() []model.FailedReader {
 		p, fails := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return !p.Agent && p.AlwaysFails(s.Addr, false) && !p.FailureAt(s.Addr, false).Lagged
 		})
-		if !fails || !s.Fresh() || !c.Snapshot.Route.Serves(s.Addr) || c.FailedReader(s.Addr) != nil {
+		if !fails || !s.Fresh() || !c.Snapshot.Route.Serves(s.Addr) || c.IsSuspendedReader(s.Addr) {
 			continue
 		}
 		isOwn := func(x model.FailedReader) bool { return x.Server == s.Addr }
@@ -84,10 +86,18 @@ func (c *Cluster) NextFailedReaders() []model.FailedReader {
 	return list
 }
 
-// FailedReader returns why a replica should get no reads for now; nil if no proxy has failed there.
+// IsSuspendedReader reports whether a replica should get no reads for now, because a proxy has
+// failed there.
+func (c *Cluster) IsSuspendedReader(a topology.Addr) bool {
+	x := c.FailedReader(a)
+	return x != nil && x.Until.After(c.Snapshot.TakenAt)
+}
+
+// FailedReader returns the failure of a replica that is suspended, or gets reads on trial; nil if
+// there is none.
 func (c *Cluster) FailedReader(a topology.Addr) *model.FailedReader {
 	for n := range c.Symptoms.FailedReaders {
-		if x := &c.Symptoms.FailedReaders[n]; x.Server == a && x.Until.After(c.Snapshot.TakenAt) {
+		if x := &c.Symptoms.FailedReaders[n]; x.Server == a && c.Snapshot.TakenAt.Sub(x.Until) < readerTrial {
 			return x
 		}
 	}

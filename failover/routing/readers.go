@@ -184,6 +184,7 @@ func eligibleReaders(c *assess.Cluster, writer topology.Addr, stopped ...topolog
 // canAllRead reports whether every proxy can use one of the readers. ProxySQL shuns a server by its
 // own rules, such as max_replication_lag. Agents do not count, because all proxies get the route.
 func canAllRead(c *assess.Cluster, readers []topology.Addr) bool {
+	readers = xslices.Filter(readers, func(a topology.Addr) bool { return c.FailedReader(a) == nil })
 	return len(readers) > 0 && !slices.ContainsFunc(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 		return !p.Agent && !slices.ContainsFunc(readers, func(a topology.Addr) bool {
 			x := p.FailureAt(a, false)

@@ -42,7 +42,7 @@ func (ctl *Controller) updateReadRoute(ctx context.Context, c *assess.Cluster, r
 	isAwaited := c.Operations.CurrentMove() != nil || c.IsDraining() ||
 		slices.ContainsFunc(repairs, func(s model.Step) bool { return routing.MustWithdrawReads(c, s) })
 	hasFailingReader := slices.ContainsFunc(cl.Route.Readers, func(r topology.Reader) bool {
-		return !r.Leaving && c.FailedReader(r.Addr) != nil
+		return !r.Leaving && c.IsSuspendedReader(r.Addr)
 	})
 	isUrgent := lost || isAwaited || hasFailingReader
 	if (time.Since(ctl.readersAt) < settleReaders && !isUrgent) || !ctl.refresher.CheckOrRequestReadings(ctx, c.Input) {

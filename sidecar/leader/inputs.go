@@ -19,7 +19,7 @@ func (ctl *Controller) WithLeaderState(c model.Input) model.Input {
 	if c.Shutdown == nil {
 		c.Shutdown = ctl.unstoredShutdown.Load()
 	}
-	c = ctl.WithHeartbeats(c)
+	c = ctl.WithMeasurements(c)
 	ctl.memory.Remember(&c, time.Now())
 	c.Attempts = ctl.runner.Attempts.During(c.Intent)
 	c.Reverts = ctl.errant.Running()
@@ -73,9 +73,9 @@ func podsOf(state *ledger.State, s *topology.Snapshot) map[string]topology.Pod {
 	return pods
 }
 
-// WithHeartbeats adds to an input what the leader has measured with heartbeats.
-func (ctl *Controller) WithHeartbeats(c model.Input) model.Input {
-	c.Heartbeats = ctl.heartbeats.Measured()
+// WithMeasurements adds to an input the heartbeats and the symptoms, which both show lag.
+func (ctl *Controller) WithMeasurements(c model.Input) model.Input {
+	c.Heartbeats, c.Symptoms = ctl.heartbeats.Measured(), ctl.memory.Symptoms()
 	return c
 }
 

@@ -197,7 +197,7 @@ func (s *Reporter) clusterStatus(name string, cl ledger.Cluster, t *leader.Term)
 		cs.Message = name + ": " + cs.Writes.Cause
 		cs.Next = model.NextStep{Cause: cs.Writes.Cause, Actions: cs.Writes.Actions}
 	} else {
-		c = ctl.WithHeartbeats(ctl.InputOf(nil))
+		c = ctl.WithMeasurements(ctl.InputOf(nil))
 		cs.Operations = ctl.Operations().Notable(now)
 		warnings = ShowExamination(&cs, &c, new(ctl.ExaminationFor(c)), now)
 	}

@@ -51,7 +51,8 @@ func (x *preflight) obstaclesIn(p *topology.Proxy) (list []model.Refusal) {
 			cmp.Or(p.Conflict, p.Error)).Advising("see the findings of that node"))
 	}
 	// The lag for which a reader is shunned ends with its promotion.
-	if slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target && !f.Lagged }) {
+	fails := slices.ContainsFunc(p.Failures, func(f topology.ServerFailure) bool { return f.Server == x.target && !f.Lagged })
+	if failed := x.FailedReader(x.target); fails || (failed != nil && failed.Node == p.Node) {
 		list = append(list, *model.Refuse("preflight", "ProxySQL on %s fails to use %s, which would be promoted", p.Node, x.target).
 			Advising("check the accounts and the TLS settings of ProxySQL"))
 	}

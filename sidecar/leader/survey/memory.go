@@ -42,8 +42,14 @@ func (m *Memory) Remember(c *model.Input, now time.Time) {
 	defer m.mu.Unlock()
 	m.Watch.Commits.Note(&c.Snapshot, &c.Heartbeats)
 	c.ActiveFindings, c.ObservedWriter, c.Claims = m.Findings, m.Watch, m.claims
-	c.Symptoms = m.symptoms
 	m.NoteSeen(c, now)
+}
+
+// Symptoms returns those of the last cycle.
+func (m *Memory) Symptoms() model.Symptoms {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.symptoms
 }
 
 // NoteSymptoms stores the symptoms for the next inputs.
