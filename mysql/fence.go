@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
@@ -168,7 +169,7 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 				return <-done
 			}
 		}
-		if a.isReading(ctx, helper) {
+		if list, _ := a.processes(ctx, helper); a.isReading(list) || a.wouldKillAbort(ctx, helper, list) {
 			continue
 		}
 		if err := a.readConfirmed(ctx, helper); err != nil {
@@ -186,12 +187,23 @@ func (a *actor) awaitReadOnly(ctx context.Context, done <-chan error) error {
 }
 
 // isReading reports whether the request of the step has got past its statements.
-func (a *actor) isReading(ctx context.Context, helper *session.Session) bool {
-	list, _ := a.processes(ctx, helper) // the next query has the same error
+func (a *actor) isReading(list sqltext.Result) bool {
 	return slices.ContainsFunc(list, func(line sqltext.Row) bool {
 		kind := statementKind(line["Info"])
 		return line.Integer("Id") == int(a.session.ID) && (kind == "SELECT" || kind == "SHOW")
 	})
+}
+
+// wouldKillAbort reports whether KILL could crash the server, and protects no client. MySQL aborts
+// if a session is killed while it waits for space in the binary log, and does not show which one
+// that is. If semi-sync waits without a limit, such a commit needs an acknowledgement afterwards.
+func (a *actor) wouldKillAbort(ctx context.Context, helper *session.Session, list sqltext.Result) bool {
+	waitsForAck := func(line sqltext.Row) bool { return strings.Contains(line["State"], "semi-sync ACK") }
+	if !slices.ContainsFunc(list, isStuckInCommit) || slices.ContainsFunc(list, waitsForAck) {
+		return false
+	}
+	r, err := helper.Read(ctx)
+	return err == nil && r.State.Flavor == string(gtid.MySQL) && r.State.SemiSync.WaitsWithoutLimit()
 }
 
 // endBlockingWrites is one attempt to end what delays read_only. `looks` counts the earlier ones.

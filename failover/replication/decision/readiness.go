@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/reason"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -72,7 +73,8 @@ type preflight struct {
 	*assess.Cluster
 	target    topology.Addr
 	outage    model.Estimate
-	testedAt  time.Time // zero: a server of the plan has not been tested
+	testedAt  time.Time      // zero: a server of the plan has not been tested
+	unproved  *reason.Reason // why a server of the plan has shown neither success nor an error
 	obstacles []model.Refusal
 	warnings  []string
 	evidence  []string
@@ -88,7 +90,7 @@ func (x *preflight) result() model.Readiness {
 	case x.Reach(x.PrimaryAddr) == topology.Down: // its last reading does not show how it commits now
 		return model.NewReadiness(model.ReadinessUnknown, "the sidecars cannot reach the primary")
 	}
-	if why := x.whyApplierIsUnproved(); why != nil {
+	if why := cmp.Or(x.unproved, x.whyApplierIsUnproved()); why != nil {
 		return model.NewReadiness(model.ReadinessUnknown, why.String())
 	}
 	return x.Readiness(x.Server(x.target))

@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/promotion"
 	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -39,7 +40,7 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 	}
 	isSound := func(s *assess.Server) bool { return len(faults(s)) == 0 }
 	slices.SortStableFunc(others, func(a, b *assess.Server) int {
-		return cmp.Or(assess.FalseFirst(!isSound(a), !isSound(b)),
+		return cmp.Or(assess.FalseFirst(!isSound(a), !isSound(b)), assess.FalseFirst(!a.Replicates(), !b.Replicates()),
 			assess.FalseFirst(preflightOf(c, a).IsZero(), preflightOf(c, b).IsZero()))
 	})
 	for _, s := range others {
@@ -81,6 +82,9 @@ func (x *preflight) tryAsDonor(s *assess.Server) {
 // relyOn adds the obstacles or the evidence of a server.
 func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal) {
 	x.add(faults...)
+	if channel := s.Channel(); channel != nil && channel.IO == topology.ThreadConnecting {
+		x.unproved = reason.Newf("%s %s, and has not connected to its source yet", s.Addr, role)
+	}
 	if at := preflightOf(x.Cluster, s); at.Before(x.testedAt) {
 		x.testedAt = at
 	}

@@ -103,6 +103,8 @@ func TestReadiness(t *testing.T) {
 			"cannot fence", 0},
 		"the durability fence replaces that": {func(b *scene.Builder) { unfenced(b); b.Case.Snapshot.Proxies[1].Agent = true },
 			model.ReadyWithoutLoss, "", 0},
+		"the only follower is still connecting": {func(b *scene.Builder) { scene.Source(b.Inst("c")).IO = topology.ThreadConnecting },
+			model.ReadinessUnknown, "has not connected", 0},
 		"all agents are silent": {unfenced, model.NotReady, "no agent reports", 0},
 		"a hook has never run":  {hook(model.BlockingHook{}), model.ReadyWithoutLoss, "", 1},
 		"a hook has failed":     {hook(model.BlockingHook{Error: "exit 1"}), model.NotReady, "exit 1", 0},

@@ -217,8 +217,10 @@ func isBlocked(c *assess.Cluster) bool { return c.Primary.CanCommit().Reason == 
 // longer be the primary. Without semi-sync, commits would be confirmed that no replica has.
 func StalledResolution(c *assess.Cluster) string {
 	have := c.Unacknowledged()
-	if behind := assess.Addrs(c.ReplicasReceivingBacklog()); len(have) == 0 && len(behind) > 0 {
-		return fmt.Sprintf("The primary is still sending its binary log to %s", topology.JoinAddrs(behind))
+	behind := slices.DeleteFunc(c.ReplicasReceivingBacklog(), (*assess.Server).IsTainted)
+	if len(have) == 0 && len(behind) > 0 {
+		return fmt.Sprintf("Too few replicas have received the transactions. The primary is still sending its binary "+
+			"log to %s", topology.JoinAddrs(assess.Addrs(behind)))
 	}
 	if len(have) == 0 {
 		return "Too few replicas have received the transactions. Check whether the replicas can write their relay logs, " +
