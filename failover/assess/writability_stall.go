@@ -10,7 +10,7 @@ import (
 )
 
 // CodePrimaryCannotCommit is the finding for [Cluster.CannotCommit].
-const CodePrimaryCannotCommit model.Code = "PrimaryCannotCommit"
+const CodePrimaryCannotCommit = "PrimaryCannotCommit"
 
 const (
 	// measuredFor is how long a measurement is valid after the next one was due.

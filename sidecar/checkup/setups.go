@@ -150,8 +150,8 @@ func (s *Checkup) LacksUsers(node string) bool {
 	return missing.HasCompleteProxy && len(missing.Expected[node]) > 0
 }
 
-// UsersMissingAfterDrain reads the proxy of a drained voter now, and returns the users that it lacks
-// in comparison with those in service. It returns none if it cannot read that proxy.
+// UsersMissingAfterDrain reads the proxy of a drained voter now, and returns the users that it
+// lacks in comparison with those in service. It returns none if it cannot read that proxy.
 func (s *Checkup) UsersMissingAfterDrain(ctx context.Context, n ledger.Node) []string {
 	known := s.setups.Load()
 	if known == nil || s.Ports.SetupClient == nil || n.Role != ledger.Voter || !n.Proxy {
@@ -179,10 +179,13 @@ func HostgroupsOf(specs *ledger.Specs) map[string]topology.Hostgroups {
 
 // BeginTerm forgets what an earlier leader has collected. It returns how to get the users that
 // proxies lack.
-func (s *Checkup) BeginTerm() (missingUsers func() doctor.MissingUsers) {
+func (s *Checkup) BeginTerm() (missingUsers func(cluster string) (all, expected map[string][]string)) {
 	known := newSetups()
 	s.setups.Store(known)
-	return known.missingUsers
+	return func(cluster string) (all, expected map[string][]string) {
+		missing := known.missingUsers()
+		return missing.Of[cluster], missing.Expected
+	}
 }
 
 // EndTerm makes this node refuse the setups of agents.

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/sidecar/errant"
 	"github.com/remora-ha/remora/sidecar/leader/cloning"
 	"github.com/remora-ha/remora/sidecar/leader/discovery"
@@ -38,7 +37,7 @@ import (
 // Dependencies is what a leader needs in every term.
 type Dependencies struct {
 	// MissingUsers is that of [survey.Survey].
-	MissingUsers func() doctor.MissingUsers
+	MissingUsers func(cluster string) (all, expected map[string][]string)
 
 	Config        *config.Config
 	Version       string

@@ -61,6 +61,7 @@ var (
 		{3, "idle", "", ""},
 		{5, "kill stop freeze freeze power-off fill-disk stall-disk isolate cut-from-primary", "replica1 replica2 replicas",
 			""},
+		{1, "lose-connection", "replica1 replicas", ""},
 		{4, "kill kill stop freeze power-off fill-disk stall-disk", "leader follower followers sidecars sidecars", ""},
 		{2, "isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary", "leader follower", ""},
 		{5, "block-incoming block-incoming block-outgoing", "leader leader follower replica1", "api api raft db"},

@@ -24,6 +24,7 @@ var truths = []struct{ actions, causes, effects string }{
 	{"fill-disk stall-disk", "storage timeout", "connection_refused lock connection_limit"},
 	{"isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary block-incoming " +
 		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "connection_limit"},
+	{"lose-connection", "not_receiving acknowledgement", ""},
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
 	{"lock lock-table", "lock", "connection_limit"},
 	{"long-read", "", "lock"},

@@ -33,7 +33,7 @@ func TestStoppedWritesGetTheStepThatHelps(t *testing.T) {
 			o := Options{Seed: seed, Servers: 3, SemiSync: true, MySQL: seed == 1, IsJudged: true}
 			t.Run(fmt.Sprint(tt.faults, seed), func(t *testing.T) {
 				inWorld(t, o, func(w *World) {
-					w.Wait(time.Duration(rand.New(rand.NewPCG(seed, 0)).Int64N(int64(time.Second)))) //nolint:gosec // it must repeat
+					w.Wait(time.Duration(rand.New(rand.NewPCG(seed, 0)).Int64N(int64(time.Second))))
 					for n, f := range tt.faults {
 						defer w.strike(f, n)()
 					}

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/sidecar/preflight"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -46,8 +45,9 @@ type Survey struct {
 	Peer     func(name string) Peer
 	Tests    *preflight.Tests
 	Troubles func() []string // of this node
-	// MissingUsers returns the users that proxies lack. It may be nil.
-	MissingUsers func() doctor.MissingUsers
+	// MissingUsers returns the users that the proxies of a cluster lack, and those that at least
+	// half of the proxies have, both by node. It may be nil.
+	MissingUsers func(cluster string) (all, expected map[string][]string)
 	// Publications returns the state of a cluster's data in each store.
 	Publications func(cluster string) []topology.Publication
 	Asking       async.Limit // simultaneous requests to other nodes
@@ -106,13 +106,13 @@ func (s *Survey) addMissingUsers(snapshot *topology.Snapshot) {
 	if s.MissingUsers == nil {
 		return
 	}
-	missing := s.MissingUsers()
+	missing, expected := s.MissingUsers(snapshot.Cluster)
 	for n := range snapshot.Proxies {
 		p := &snapshot.Proxies[n]
-		users := missing.Of[snapshot.Cluster][p.Node]
+		users := missing[p.Node]
 		p.MissingUsers = users[:min(len(users), most)]
 		p.RefusesUsers = slices.ContainsFunc(users, func(name string) bool {
-			return slices.Contains(missing.Expected[p.Node], name)
+			return slices.Contains(expected[p.Node], name)
 		})
 	}
 }
