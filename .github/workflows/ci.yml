@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [bash .ci/run, make test-release]
+        command: [bash .ci/run, "make test-all ONLY=race,fleets-8.4", make test-release]
     container:
       image: golang:1.27-bookworm
       options: --privileged --init # the tests create network namespaces, disks and a Debian root

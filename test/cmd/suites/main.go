@@ -27,6 +27,7 @@ import (
 type options struct {
 	suite                  string
 	only, packages, filter string
+	except                 string
 	seed                   uint64
 	times                  string
 }
@@ -34,6 +35,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.only, "only", "", "run only these stages, separated by commas")
+	flag.StringVar(&o.except, "except", "", "leave out these stages, separated by commas")
 	flag.StringVar(&o.packages, "pkg", "", "run the tests of these packages instead of the stages")
 	flag.StringVar(&o.filter, "run", "", "run only the tests that match this regular expression")
 	flag.Uint64Var(&o.seed, "seed", 0, "the seed of all random choices; by default 1, and random in the long tests")
@@ -80,7 +82,7 @@ func (o *options) stages() ([]stage, error) {
 	case o.packages != "":
 		return []stage{chosenPackages(o.suite, strings.Fields(o.packages))}, nil
 	case o.only == "":
-		return all, nil
+		return slices.DeleteFunc(all, func(s stage) bool { return slices.Contains(strings.Split(o.except, ","), s.name) }), nil
 	}
 	var chosen []stage
 	for name := range strings.SplitSeq(o.only, ",") {
