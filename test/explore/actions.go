@@ -94,6 +94,7 @@ const (
 	realProxySQL
 	backups
 	tools
+	tracing
 )
 
 // The text arguments that ParseStep checks.
@@ -157,6 +158,18 @@ func init() { // some of the functions read the table
 		"shift-clock": {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
 		"lose-relay-log": {"a crash that loses the relay logs", server, "", 0, false,
 			damages | exclusive | endsProcess, loseRelayLog},
+
+		// Faults of a part of a process.
+		"drop-connection": {"the answers on one connection are lost", anyProcess, connectionText, network, true,
+			disturbs | hitsClients, dropConnection},
+		"reset-connection": {"the server gets a reset on one connection", anyProcess, connectionText, network, true,
+			disturbs | hitsClients, resetConnection},
+		"slow-connection": {"most answers on one connection are lost", anyProcess, connectionText, network, true,
+			disturbs | hitsClients, slowConnection},
+		"stop-thread": {"one thread stops", server, threadText, tracing, true, cutsOff, stopThread},
+		"hang-file":   {"each access to a file hangs", server, fileText, tracing, true, cutsOff, hangFile},
+		"garble-file": {"reads from a file return wrong bytes", server, fileText, tracing, true, cutsOff | permanent,
+			garbleFile},
 
 		// Work of applications and administrators.
 		"large-transaction": {"an application commits 48 MB", 0, "", 0, false, 0, largeTransaction},
@@ -303,6 +316,9 @@ func init() { // some of the functions read the table
 		"expect-no-errors":   {"no write through this node has failed", sidecar, "", 0, false, expects, expectNoErrors},
 		"expect-no-recovery": {"no failover or switchover is recorded", 0, "", 0, false, expects, expectNoRecovery},
 
+		judgeAction: {"clients work after 20 s, unless no reconnect, switchover or failover helps", 0, "", 0, false,
+			expects, judgeService},
+
 		"expect-command": {"remora runs once, and prints the texts", 0, commandText, 0, false, expects, expectCommand},
 		"expect-output":  {"remora runs until it prints the texts", 0, commandText, 0, false, expects, expectOutput},
 		"expect-sql":     {"the query returns 1", server, "a query", 0, false, expects, expectSQL},
@@ -332,6 +348,7 @@ Only an action that LASTS takes "for". TEXT describes the last argument of an ac
 func missingFeatures(ctx context.Context) map[feature]error {
 	missing := map[feature]error{
 		network: lab.NetworkAvailable(), disks: lab.DisksAvailable(), clocks: lab.ClockJumpsAvailable(),
+		tracing: lab.TracingAvailable(),
 	}
 	_, missing[tools] = exec.LookPath("pt-online-schema-change")
 	if path, _, err := lab.ProxySQL(ctx); path == "" && err == nil {

@@ -111,6 +111,9 @@ func (b Batch) command(s Scenario) string {
 	if s.File == "" {
 		selection = "N=1 SEED=" + strings.TrimPrefix(s.Name, "seed-")
 	}
+	if seed, isOfSymptoms := strings.CutPrefix(s.Name, symptomsPrefix); isOfSymptoms && s.File == "" {
+		selection = "ARGS=-symptoms N=1 SEED=" + seed
+	}
 	return strings.Join(append([]string{"make explore", selection}, b.Variables...), " ")
 }
 

@@ -25,6 +25,8 @@ const (
 	NoHarm      Check = "no-harm"
 	Ready       Check = "ready"
 	SideEffects Check = "side-effects"
+	// Symptom is a remedy that Remora has missed, or a failover that nobody needed.
+	Symptom Check = "symptom"
 	// Page is an event after which the cluster did not become ready by itself.
 	Page Check = "page"
 	// Expectation is an "expect" step of a written scenario.
@@ -32,7 +34,8 @@ const (
 )
 
 // Checks are all values of Check.
-var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Ready, SideEffects, Page, Expectation}
+var Checks = []Check{Durability, OneWriter, EqualData, Truth, Progress, NoHarm, Ready, SideEffects, Symptom, Page,
+	Expectation}
 
 // zeroLoss is the part of [Durability] that applies if no event of a run excuses any loss.
 const zeroLoss Check = "zero loss"

@@ -13,7 +13,8 @@ import (
 // choice is a row from which the generator draws a step.
 type choice struct {
 	weight int
-	// Each list is separated by spaces. A word that is repeated is drawn more often.
+	// Each list is separated by spaces. A word that is repeated is drawn more often. A text that
+	// ends with ":" gets a random number.
 	actions, targets, texts string
 }
 
@@ -180,6 +181,9 @@ func (g generator) step(s Scenario, table []choice, hasOldPrimary bool) Step {
 		}
 		step := Step{Action: g.word(table[i].actions), Target: g.word(table[i].targets), Text: g.word(table[i].texts),
 			AtOnce: len(s.Steps) > 0 && g.percent(20)}
+		if prefix, isNumbered := strings.CutSuffix(step.Text, ":"); isNumbered {
+			step.Text = strings.TrimSpace(fmt.Sprint(prefix, " ", g.IntN(100)))
+		}
 		if actions[step.Action].lasts && g.percent(50) {
 			step.For = pick[time.Duration](g, 1, 1, 3, 3, 6, 6, 12, 12, 20) * time.Second
 			if step.Action == "freeze" && g.percent(25) {

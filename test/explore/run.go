@@ -34,6 +34,8 @@ type Runner struct {
 	Repeatable bool
 	// Logs is the directory below which a failed run keeps its logs; empty: it keeps none.
 	Logs string
+	// KeepsAll keeps the logs of a passed run too.
+	KeepsAll bool
 	// Timeline receives each event of a run; nil for silence.
 	Timeline func(line string)
 }
@@ -126,7 +128,7 @@ func (rn Runner) Run(ctx context.Context, s Scenario) (result Result) {
 			result.Writes++
 		}
 	}
-	if result.Failed() && rn.Logs != "" && ctx.Err() == nil {
+	if (result.Failed() || rn.KeepsAll) && rn.Logs != "" && ctx.Err() == nil {
 		result.Logs, err = l.KeepLogs(rn.Logs, s.Name, map[string]string{
 			"scenario.yaml": s.String(), "timeline.txt": strings.Join(r.timeline, "\n") + "\n",
 		})
@@ -213,7 +215,7 @@ func awaitUptime(ctx context.Context, c *component) error {
 // play runs the steps and the checks. It returns an error if a step of a scenario with expectations
 // fails, because the expectations would then test something else.
 func (r *run) play(ctx context.Context, s Scenario) error {
-	isStrict := slices.ContainsFunc(s.Steps, func(step Step) bool { return actions[step.Action].effect&expects != 0 })
+	isStrict := slices.ContainsFunc(s.Steps, func(step Step) bool { return strings.HasPrefix(step.Action, "expect-") })
 	var resourcesNoted time.Time
 	for i, step := range s.Steps {
 		isExpectation := actions[step.Action].effect&expects != 0

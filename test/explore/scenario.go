@@ -164,6 +164,8 @@ func ParseStep(line string) (s Step, err error) {
 		return s, fmt.Errorf("%s needs %s", s.Action, a.text)
 	case a.text == durationText:
 		_, err = time.ParseDuration(s.Text)
+	case a.text == fileText && serverFiles[s.Text] == nil:
+		err = fmt.Errorf("%s needs %s", s.Action, a.text)
 	case a.text == portText && !slices.Contains([]string{"db", "proxy", "api", "raft"}, s.Text), a.text == accountText &&
 		s.Text != lab.RemoraUser.Name && s.Text != lab.ReplUser.Name:
 		err = fmt.Errorf("%s needs %s", s.Action, a.text)

@@ -33,7 +33,7 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		if diff := cmp.Diff(Generate(seed), read); diff != "" {
 			t.Fatalf("seed %d: %s", seed, diff)
 		}
-		for _, step := range s.Steps {
+		for _, step := range append(s.Steps, parse(t, Symptoms(seed).String()).Steps...) {
 			used[step.Action] = true
 		}
 	}

@@ -25,6 +25,8 @@ var truths = []struct{ actions, causes, effects string }{
 	{"isolate drop-incoming drop-outgoing cut-from-nodes cut-from-servers cut-from-primary block-incoming " +
 		"block-outgoing cut-site", "timeout sidecar_silent not_receiving acknowledgement", "connection_limit"},
 	{"lose-connection", "not_receiving acknowledgement", ""},
+	{"drop-connection reset-connection slow-connection stop-thread hang-file garble-file", "",
+		"timeout storage lock overload connection_limit connection_refused"},
 	{"reject", "connection_refused sidecar_silent", "connection_refused"},
 	{"lock lock-table", "lock", "connection_limit"},
 	{"long-read", "", "lock"},

@@ -24,6 +24,10 @@ type Cut struct {
 	FirstAddress bool
 	// SlowConnect loses only the first attempts to connect, so that a connection takes three seconds.
 	SlowConnect bool
+	// Reset answers each lost packet with a reset.
+	Reset bool
+	// Passing is the percentage of the packets that arrive nevertheless.
+	Passing int
 }
 
 // Partition cuts two groups of hosts off from each other, both ways.
@@ -98,6 +102,12 @@ func (c Cut) dropRules(h *Host, sources string) string {
 	}
 	if len(c.Ports) > 0 {
 		match += "tcp dport { " + xslices.Join(c.Ports, ", ", strconv.Itoa) + " } "
+	}
+	if c.Passing > 0 {
+		match += fmt.Sprintf("numgen random mod 100 >= %d ", c.Passing)
+	}
+	if c.Reset {
+		return match + "reject with tcp reset\n"
 	}
 	if !c.SlowConnect {
 		return match + "drop\n"

@@ -38,6 +38,7 @@ var (
 	soak    = flag.Duration("soak", 0, "run one fleet through everyday events for this time")
 	list    = flag.Bool("list", false, "list the actions")
 
+	symptoms   = flag.Bool("symptoms", false, "generate faults of single connections, threads and files, and keep all logs")
 	repeatable = flag.Bool("repeatable", false, "use long timeouts and deadlines, so that a busy machine fails no check")
 )
 
@@ -84,7 +85,7 @@ func run(ctx context.Context) (passed bool, err error) {
 	began := time.Now()
 	outcomes := batch.Play(ctx, scenarios)
 	passed = explore.Summarize(batch.Out, outcomes, time.Since(began))
-	if flag.NArg() == 0 && *soak == 0 && *flavor == "" {
+	if flag.NArg() == 0 && *soak == 0 && *flavor == "" && !*symptoms {
 		next := 0
 		for next < len(outcomes) && outcomes[next].Name == scenarios[next].Name {
 			next++
@@ -105,11 +106,18 @@ func selectScenarios() (scenarios []explore.Scenario, err error) {
 		if *count < 1 || *count > 1e6 {
 			return nil, errors.New("-n must be between 1 and 1,000,000")
 		}
+		if *symptoms && *flavor != "" {
+			return nil, errors.New("-symptoms takes its flavor from FLAVOR, and not from -flavor")
+		}
 		if *flavor != "" && *flavor != string(lab.MariaDB) && *flavor != string(lab.MySQL) {
 			return nil, errors.New("-flavor must be mariadb or mysql")
 		}
+		generate := explore.Generate
+		if *symptoms {
+			generate = explore.Symptoms
+		}
 		for next := *seed; uint64(len(scenarios)) < *count; next++ {
-			if s := explore.Generate(next); *flavor == "" || *flavor == string(s.Environment.Version.Flavor()) {
+			if s := generate(next); *flavor == "" || *flavor == string(s.Environment.Version.Flavor()) {
 				scenarios = append(scenarios, s)
 			}
 		}
@@ -154,7 +162,7 @@ func newBatch(ctx context.Context) (b explore.Batch, err error) {
 			return b, fmt.Errorf("read %s: %w", *known, err)
 		}
 	}
-	runner := explore.Runner{Machine: b.Machine, Logs: *logs, Repeatable: *repeatable}
+	runner := explore.Runner{Machine: b.Machine, Logs: *logs, KeepsAll: *symptoms, Repeatable: *repeatable}
 	runner.Binary, err = exec.LookPath(*binary)
 	if err != nil {
 		return b, err
