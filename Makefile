@@ -82,8 +82,8 @@ lint: ## Run the linters, and look for known vulnerabilities; builds the pinned 
 	@scripts/lint $(PKG)
 	@scripts/vulncheck
 
-soak: ## Run one fleet through everyday events, and count the pages (FOR=1h SEED=1 FLAVOR=mysql ARGS=-v)
-	@$(MAKE) --no-print-directory explore REDUCE=false ARGS='-soak $(or $(FOR),1h) $(ARGS)'
+soak: ## Run one fleet through everyday events, and count the pages (FOR=1h SEED=1 SERVERS=2 FLAVOR=mysql ARGS=-v)
+	@$(MAKE) --no-print-directory explore REDUCE=false ARGS='-soak $(or $(FOR),1h) -servers $(or $(SERVERS),3) $(ARGS)'
 
 explore: ## Run generated scenarios on real servers, and reduce those that fail (N=20 SEED=100, or FILE=scenario.yaml)
 	@scripts/deps test-all >&2

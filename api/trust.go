@@ -55,6 +55,8 @@ type ServerCheck struct {
 	// IsMember is true if the address belongs to the cluster. After a login, the server must also
 	// have data, and not be another one than the cluster knows there.
 	IsMember bool `json:"is_member,omitempty"`
+	// IsWritable is true if the server accepts writes, as a primary does. It needs a login.
+	IsWritable bool `json:"is_writable,omitempty"`
 	// Related are the source and the replicas that the server names after a login.
 	Related []topology.Addr `json:"related,omitempty"`
 }

@@ -25,6 +25,7 @@ const newClusterTime, newClusterPoll = 15 * time.Second, time.Second
 type addOptions struct {
 	trust             *trustOptions
 	isForced, manages bool
+	blocked           string // the flag
 }
 
 // joinsManagedFleet reports whether a cluster would be the only observed one. `remora init` has
@@ -115,7 +116,7 @@ func refuseUsedHostgroups(proxies []topology.Proxy) *model.Refusal {
 func (a *app) addClusterCommand() *cobra.Command {
 	var r api.ConfigRequest
 	var seeds []string
-	var like, durability string
+	var like, durability, blocked string
 	var observe, force bool
 	var trust trustOptions
 	var spec policy.Cluster
@@ -160,7 +161,8 @@ provided that its hostgroups are empty in all proxies. If another tool manages i
 			}
 			spec.Policy.Durability = cmp.Or(policy.Durability(durability), spec.Policy.Durability)
 			r.Clusters, r.Version = map[string]policy.Cluster{args[0]: spec}, current.Version
-			return a.addCluster(ctx, f, r, args[0], addOptions{&trust, force, !observe && joinsManagedFleet(current, spec)})
+			return a.addCluster(ctx, f, r, args[0], addOptions{trust: &trust, isForced: force, blocked: blocked,
+				manages: !observe && joinsManagedFleet(current, spec)})
 		}),
 	}
 	fl := c.Flags()
@@ -170,6 +172,7 @@ provided that its hostgroups are empty in all proxies. If another tool manages i
 	fl.StringVar(&spec.Account, "account", "", "`NAME` of the account to use, from mysql.accounts in the configuration")
 	fl.StringVar(&like, "like", "", "use the same policy, account and remove_conflicts as `CLUSTER`")
 	fl.StringVar(&durability, "durability", "", "`MODE` semi_sync or async, instead of the inherited one")
+	fl.StringVar(&blocked, "blocked", "", blockedUsage)
 	fl.BoolVar(&observe, "observe", false, "only monitor the cluster until you run 'remora cluster manage'")
 	fl.BoolVar(&r.DryRun, "dry-run", false, "check the configuration and the login to the seeds, without adding the cluster")
 	fl.BoolVar(&force, "force", false, "add the cluster even if Remora cannot log in to a seed")
@@ -185,6 +188,13 @@ func viewNewCluster(p *page, name string, spec policy.Cluster) {
 		next = fmt.Sprintf("Remora manages it when it passes the checks; see `remora status %s`", name)
 	}
 	p.say(0, plain, "Cluster %s has the durability %s. %s.", name, spec.Policy.Durability, next)
+}
+
+// hasTwoServers reports whether the seeds show a primary with one replica, and no other server.
+func hasTwoServers(seeds []api.ServerCheck) bool {
+	hasOneReplica := func(c api.ServerCheck) bool { return c.IsWritable && len(c.Related) == 1 }
+	hasOthers := func(c api.ServerCheck) bool { return len(c.Related) > 1 }
+	return len(seeds) <= 2 && slices.ContainsFunc(seeds, hasOneReplica) && !slices.ContainsFunc(seeds, hasOthers)
 }
 
 // addCluster trusts the seeds of a new cluster, tests the login there, and adds the cluster.
@@ -210,6 +220,13 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 			"seed is down, use --force", name, describeServers(failed),
 			xslices.Join(failed, "\n", func(c api.ServerCheck) string { return fmt.Sprintf("- %s: %s", c.Server, c.Error) }))))
 	}
+	waits := spec.Policy.Durability == policy.SemiSync && spec.Policy.SemiSync.Blocked == policy.BlockedWait
+	blocked, err := a.askForBlocked(ctx, o.blocked, waits && hasTwoServers(found))
+	if err != nil {
+		return err
+	}
+	spec.Policy.SemiSync.Blocked = cmp.Or(policy.Blocked(blocked), spec.Policy.SemiSync.Blocked)
+	r.Clusters[name] = spec
 	warnings := xslices.Map(failed, func(c api.ServerCheck) string {
 		return fmt.Sprintf("Remora cannot log in to %s: %s", c.Server, c.Error)
 	})

@@ -25,7 +25,7 @@ type initOptions struct {
 
 	server, user, passwordFile, ca string
 	cluster, account, accountHost  string
-	durability, rejoin             string
+	durability, blocked, rejoin    string
 	peers                          []string
 	hostgroups                     topology.Hostgroups
 	createAccounts, trustServers   bool
@@ -80,6 +80,7 @@ one ProxySQL host; it prints the commands to run on the other hosts.`,
 	fl.StringVar(&o.cluster, "cluster", "main", "`NAME` of the cluster in Remora")
 	fl.StringVar(&o.durability, "durability", "", "`MODE` semi_sync loses no acknowledged transaction, and async never "+
 		"waits for a replica (default: ask; in a script, semi_sync)")
+	fl.StringVar(&o.blocked, "blocked", "", blockedUsage)
 	fl.StringVar(&o.rejoin, "rejoin", "", "`MODE` clone lets Remora delete the data of a server that cannot replicate "+
 		"again, and copy another one; auto leaves that to you (default: ask on MySQL; in a script, auto)")
 	fl.StringSliceVar(&o.peers, "peer", nil, "address of another node, as `[NAME=]HOST[:PORT]`; can be repeated")
@@ -150,7 +151,7 @@ func (a *app) initFleet(ctx context.Context, o *initOptions, given func(flag str
 	if err := found.PrepareAccounts(ctx, &fleet.Accounts); err != nil {
 		return err
 	}
-	found.ChosenDurability, err = a.askForDurability(ctx, o.durability, found)
+	err = a.chooseDurability(ctx, o, found)
 	if err == nil {
 		found.ChosenRejoin, err = a.askForRejoin(ctx, o.rejoin, found)
 	}

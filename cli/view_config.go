@@ -209,7 +209,8 @@ func fact(p *page, name, format string, args ...any) {
 
 func durability(po *policy.Policy) string {
 	if po.Durability == policy.SemiSync {
-		return fmt.Sprintf("semi_sync; each commit waits for %s", phrase.Count(po.WaitCount, "acknowledgement"))
+		return fmt.Sprintf("semi_sync; each commit waits for %s%s", phrase.Count(po.WaitCount, "acknowledgement"),
+			phrase.When(po.SemiSync.Blocked == policy.BlockedDegrade, ", unless the primary is alone"))
 	}
 	return string(po.Durability) + "; a failover can lose transactions that no replica has received"
 }

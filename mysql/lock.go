@@ -127,7 +127,7 @@ func (s *Servers) tryLock(ctx context.Context, a *actor) (holder uint64, err err
 // borrow gives a step the session of [Servers.Lock], if there is one. mayLock says that no other
 // act of this leader uses the lock. The caller calls end when the step has returned its session.
 func (s *Servers) borrow(ctx context.Context, a *actor) (mayLock bool, end func()) {
-	if !slices.Contains(lockedSteps, model.StepKind(a.op)) {
+	if !slices.Contains(lockedSteps, model.StepKind(a.op)) && !a.limits.LowersWait {
 		return false, func() {}
 	}
 	const replacing = 20 * time.Millisecond // and some round trips: Lock is replacing the session

@@ -34,6 +34,9 @@ func (a *actor) semiSync(r *dialect.Reading, plan *model.SemiSyncPlan) (sqltext.
 	if plan.Unmet(r.State) == nil {
 		return sqltext.Statement{}, nil
 	}
+	if a.limits.LowersWait && !a.session.HasLock { // see [Servers.ProveWait]
+		return sqltext.Statement{}, a.failed("another session has the lock remora.leader")
+	}
 	wanted := dialect.SemiSyncOptions{Source: plan.Source, Replica: plan.Replica, WaitCount: plan.WaitCount}
 	switch {
 	case plan.Timeout.Endless():
@@ -61,17 +64,8 @@ func (a *actor) checkSemiSync(r *dialect.Reading, plan *model.SemiSyncPlan) erro
 // before the first wait is over, so endCommitWaits kills the query of the session, which then
 // succeeds.
 func (a *actor) endCommitWaits(ctx context.Context, step model.Step) error {
-	if text := a.session.Dialect.Texts().NoChange; text != "" {
-		// Without an acknowledgement, not even KILL ends this statement. It changes no data, so it is
-		// not stored as lost, which would block all later acts on the primary.
-		err := a.allowed(ctx)
-		if err == nil {
-			err = a.session.Exec(ctx, text)
-		}
-		if err != nil {
-			return a.fail(sqltext.Plain("%s", text), err)
-		}
-		return nil
+	if a.session.Dialect.Texts().NoChange != "" {
+		return a.commitNothing(ctx)
 	}
 	// The waits are listed before the history is read, and are ended by the ID of their statement. So
 	// no later commit is confirmed, which the replicas may lack.
@@ -92,6 +86,17 @@ func (a *actor) endCommitWaits(ctx context.Context, step model.Step) error {
 		}
 	}
 	return nil
+}
+
+// commitNothing logs a transaction without data on MySQL. Without an acknowledgement, not even KILL
+// ends it. It is not stored as lost, which would block all later acts on the primary.
+func (a *actor) commitNothing(ctx context.Context) error {
+	text := a.session.Dialect.Texts().NoChange
+	err := a.allowed(ctx)
+	if err == nil {
+		err = a.session.Exec(ctx, text)
+	}
+	return a.fail(sqltext.Plain("%s", text), err)
 }
 
 // adjustSemiSync changes semi-sync on a server that keeps its role. A replica uses the new setting

@@ -173,7 +173,8 @@ func (s *Servers) forStep(ctx context.Context, step model.Step,
 	if err := s.admit(a); err != nil {
 		return err
 	}
-	if step.Kind != model.ReleaseCommits && op != opLock { // a lost statement may be among the waiting commits
+	endsWaits := step.Kind == model.ReleaseCommits || (step.Kind == model.SetSemiSync && step.Limits.LowersWait)
+	if !endsWaits && op != opLock { // a lost statement may be among the waiting commits
 		if err := a.endLostStatements(ctx); err != nil {
 			return err
 		}

@@ -59,8 +59,9 @@ const (
 	OperationChanged Kind = "operation_changed" // its state, or it has finished a server
 	SiteChanged      Kind = "site_changed"      // its state in a site switch or a takeover
 	Rejoin           Kind = "rejoin"
-	ChangeReverted   Kind = "change_reverted"  // Remora has undone a change by somebody else on a server
-	PrimaryWritable  Kind = "primary_writable" // by an operator
+	ChangeReverted   Kind = "change_reverted"   // Remora has undone a change by somebody else on a server
+	PrimaryWritable  Kind = "primary_writable"  // by an operator
+	SemiSyncChanged  Kind = "semi_sync_changed" // the primary is alone, or has enough replicas again
 	NodeRegistered   Kind = "node_registered"
 	NodeDrained      Kind = "node_drained"
 	NodeRemoved      Kind = "node_removed"
@@ -80,7 +81,7 @@ const (
 var Kinds = []Kind{
 	FindingAppeared, FindingCleared, RecoveryStarted, RecoveryStep, RecoveryEnded, Suppressed, Paused, Resumed, Observed,
 	Managed, Acknowledged, DowntimeStarted, DowntimeEnded, ServerDiscovered, ServerForgotten, ServerChanged,
-	ReplicaChanged, OperationChanged, SiteChanged, Rejoin, ChangeReverted, PrimaryWritable, NodeRegistered, NodeDrained,
-	NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
+	ReplicaChanged, OperationChanged, SiteChanged, Rejoin, ChangeReverted, PrimaryWritable, SemiSyncChanged,
+	NodeRegistered, NodeDrained, NodeRemoved, NodeFenced, LeaderChanged, TokenCreated, TokenRevoked, SettingFixed, ConfigChanged,
 	NoLeader, ProxyOverridden, FleetUpgraded, FleetRecovered,
 }

@@ -62,6 +62,8 @@ type Cluster struct {
 	Warnings []string        `json:"warnings,omitempty"`
 	// ChosenDurability is the operator's answer; empty: there is none.
 	ChosenDurability string `json:"-"`
+	// ChosenBlocked is the operator's answer for `semi_sync.blocked`; empty: there is none.
+	ChosenBlocked string `json:"-"`
 	// ChosenRejoin is the operator's answer for the policy `rejoin`; empty: there is none.
 	ChosenRejoin string `json:"-"`
 	// UsesSemiSync is true if commits wait for a replica, and a failover would leave another one.

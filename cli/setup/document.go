@@ -59,6 +59,9 @@ func (d Document) Observe(clusters ...NewCluster) {
 		if c.Found != nil {
 			set(entry, "policy.durability", c.Found.Durability())
 		}
+		if c.Found != nil && c.Found.ChosenBlocked != "" {
+			set(entry, "policy.semi_sync.blocked", c.Found.ChosenBlocked)
+		}
 		if c.Found != nil && c.Found.ChosenRejoin != "" {
 			set(entry, "policy.rejoin", c.Found.ChosenRejoin)
 		}

@@ -44,6 +44,25 @@ tests:
       - {eval_time: 3m, alertname: RemoraWritesPartlyBlocked}
       - {eval_time: 3m, alertname: RemoraNoLeader}
 
+  - name: the primary is alone for twenty minutes
+    interval: 10s
+    input_series:
+      - series: remora_cluster_primary_alone_since_timestamp_seconds{job="remora", instance="n1", cluster="main"}
+        values: 0x120 stale
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RemoraPrimaryAlone}
+      - eval_time: 11m
+        alertname: RemoraPrimaryAlone
+        exp_alerts:
+          - exp_labels: {severity: critical, job: remora, cluster: main}
+            exp_annotations:
+              summary: The primary of main has been alone for 11m 0s
+              description: >-
+                Its commits since then exist only once, and no failover is possible.
+                `remora status main` shows how to bring a replica back.
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/decide/servers.md#a-lone-primary
+      - {eval_time: 22m, alertname: RemoraPrimaryAlone}
+
   - name: some clients cannot write
     interval: 10s
     input_series:

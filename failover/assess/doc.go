@@ -57,6 +57,8 @@
 //   - Can this replica follow that source? Link.Follows
 //   - Does it acknowledge commits? Server.Acknowledges
 //   - Who may have acknowledged a commit? Cluster.QuorumFor
+//   - May confirmed commits exist only on the primary? Cluster.WhyAlone
+//   - May a primary work without a replica? Cluster.MayRunAlone
 //   - Does one history contain another? History.Contains
 //   - When will it have applied its relay log? Server.ApplyTime
 //   - May it apply without syncing? Cluster.MayRelax
@@ -114,6 +116,18 @@
 //     guarantee.
 //
 // A failover may ignore at most wait_count − 1 recorded servers whose transactions it cannot know.
+//
+// # A lone primary
+//
+// With `semi_sync.blocked: degrade`, the order of these steps keeps the guarantee:
+//
+//  1. The ledger records a lower wait count (Record.Lowered). Only then does the leader set it, in
+//     the session with its lock on the server.
+//  2. While the record says 0, the ledger refuses a failover, unless an operator accepts the loss.
+//     During a recovery, it refuses a new record for the old primary.
+//  3. When a replica is close, a repair raises the wait. The step ProveWait takes the lock anew,
+//     which ends each late lowering, and records the commits that may not have waited.
+//  4. The record ends when enough recorded acknowledgers have these commits.
 //
 // # Proof and suspicion
 //

@@ -152,6 +152,9 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 	if c.Policy.Durability != policy.SemiSync {
 		return reason.New("the policy does not require semi-sync")
 	}
+	if why := c.WhyAlone(); why != nil {
+		return why
+	}
 	ref, want := c.primaryReading(), c.WaitCount(c.Primary)
 	if ref == nil {
 		return reason.New("its semi-sync settings are unknown")
@@ -163,7 +166,7 @@ func (c *Cluster) whyMayCommit(from topology.Addr, hasLeft func(*Server) bool) *
 		return reason.Newf("its semi-sync timeout is %s, after which it falls back to asynchronous replication", s.Timeout)
 	case !s.WaitsWithoutReplicas:
 		return reason.New("it does not wait for acknowledgements when too few replicas are connected")
-	case c.Policy.SemiSync.Manage && c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+	case c.degradesWithoutRecord() || c.Lowered() != nil:
 		return reason.New("Remora may have lowered its semi-sync wait count since the last check")
 	case s.WaitCount < want:
 		return reason.Newf("its semi-sync wait count is %d, but the policy requires %d", s.WaitCount, want)

@@ -35,11 +35,13 @@ func (c *Cluster) whyPrimaryCannotGuarantee() *reason.Reason {
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
 		return reason.New("the policy sets `durability: async`")
+	case c.WhyAlone() != nil:
+		return c.WhyAlone()
 	case !c.Primary.WasRead():
 		return reason.New("Remora has not read the primary")
 	case !c.Primary.Commits.Wait:
 		return reason.New("semi-sync is not in effect on the primary")
-	case !c.Primary.Commits.WaitForever || c.Policy.SemiSync.Blocked == policy.BlockedDegrade:
+	case !c.Primary.Commits.WaitForever || c.degradesWithoutRecord():
 		return reason.New("commits continue without a replica after a timeout")
 	case c.Policy.GTID != policy.GTIDStrict:
 		return reason.New("the `gtid` mode of the policy cannot prove that a replica has every transaction")

@@ -22,6 +22,14 @@ func (c *Cluster) SourceSemiSync(n int) *model.SemiSyncPlan {
 	return plan
 }
 
+// WaitingFor is [Cluster.SourceSemiSync] for a number that can be 0.
+func (c *Cluster) WaitingFor(n int) *model.SemiSyncPlan {
+	if n == 0 {
+		return &model.SemiSyncPlan{}
+	}
+	return c.SourceSemiSync(n)
+}
+
 // ReplicaSemiSync is the semi-sync setting of a replica. It acknowledges if
 // [Server.CanAcknowledge]. With durability: async, only a setting is changed that could stop
 // replication: a replica must not wait for acknowledgements itself.

@@ -187,9 +187,11 @@ func (c *Cluster) clearAcks() {
 // isHeld reports whether the transactions of a bound are on as many servers as a commit needs. Only
 // servers count for which [Server.holdsAllItAcked] is true.
 func (c *Cluster) isHeld(b *model.Bound) bool {
-	return b != nil && c.requiredAcknowledgements() <= len(xslices.Filter(c.Servers, func(o *Server) bool {
-		return o.holdsAllItAcked() && c.hasReached(o, b)
-	}))
+	return b != nil && c.requiredAcknowledgements() <= c.countHolders(b)
+}
+
+func (c *Cluster) countHolders(b *model.Bound) int {
+	return len(xslices.Filter(c.Servers, func(o *Server) bool { return o.holdsAllItAcked() && c.hasReached(o, b) }))
 }
 
 // holdsAllItAcked reports whether the server is recorded as acknowledging, and still has everything
@@ -225,9 +227,10 @@ func (c *Cluster) hasUnnamedRelayLog(s *Server) bool {
 		slices.ContainsFunc(s.Channels, func(x *Channel) bool { return x.LacksGTID && x.raw.ReadTo != x.raw.AppliedTo })
 }
 
-// requiredAcknowledgements is how many replicas have acknowledged each commit.
+// requiredAcknowledgements is how many replicas have acknowledged each commit that any of them has
+// acknowledged.
 func (c *Cluster) requiredAcknowledgements() int {
-	k := c.WaitCount(c.Primary)
+	k := max(1, c.Lowered().Limit(c.WaitCount(c.Primary)))
 	if ref := c.primaryReading(); ref != nil && ref.SemiSync.SourceEnabled && ref.SemiSync.WaitCount > 0 {
 		k = min(k, ref.SemiSync.WaitCount) // it may have been degraded
 	}

@@ -34,7 +34,10 @@ func (c *Cluster) updateRecords() {
 			c.updatePrimary(r)
 			continue
 		}
-		r.RestartedAsPrimary, r.WasDetached = false, false
+		r.RestartedAsPrimary, r.WasDetached, r.HasManagedSemiSync = false, false, false
+		if !c.IsBeingPromoted(s.Addr) {
+			r.Lowered = nil
+		}
 		r.Strangers, r.Excluded = model.OutsideAcks{}, model.OutsideAcks{}
 		c.updateAcks(s, r)
 		updateSurvival(s, r)
@@ -46,6 +49,8 @@ func (c *Cluster) updateRecords() {
 	}
 	if c.Primary != nil {
 		c.updateOutsideAcks(c.Primary.Record)
+		c.updateLowered(c.Primary.Record)
+		c.updateManagedSemiSync(c.Primary.Record)
 	}
 	c.clearAcks()
 	c.updateRisks()

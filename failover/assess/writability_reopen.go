@@ -54,7 +54,7 @@ func (c *Cluster) WhyCommitsWouldWait() *reason.Reason {
 		canReceive := s != c.Primary && s.Fresh() && !s.Record.Held.Receiver
 		return canReceive && s.Below(c.Primary).WouldAcknowledge()
 	})
-	if len(able) < c.WaitCount(c.Primary) {
+	if len(able) < c.WaitCount(c.Primary) && !c.MayRunAlone(c.Primary) {
 		return reason.Newf("too few replicas can acknowledge the commits of %s", c.PrimaryAddr)
 	}
 	return nil

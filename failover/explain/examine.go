@@ -23,6 +23,9 @@ func Examine(c *assess.Cluster) model.Examination {
 		Findings: diagnosis.Analyze(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
 	v.Site = diagnosis.DescribeSite(c)
+	if c.Lowered().IsAlone() {
+		v.AloneSince = c.Lowered().Since
+	}
 	v.Readiness = decision.Readiness(c, v.Blockers)
 	catalogue.CompleteRefusals(v.Cluster, v.Readiness.Obstacles)
 	v.State = diagnosis.StateOf(c, &v)

@@ -83,6 +83,9 @@ func (k *check) semiSync() (*reason.Reason, *model.Refusal) {
 	s, plan := k.server, k.step.SemiSync
 	waits := (s.Commits.IsEnabled && plan == nil) || (plan != nil && plan.Source)
 	setsPrimary := k.step.Kind == model.Promote || (s == k.Primary && k.step.Kind == model.SetSemiSync)
+	isLower := plan != nil && k.Policy.Durability == policy.SemiSync && plan.Acknowledgements() < k.WaitCount(s)
+	k.step.Limits.LowersWait = isLower && !k.LacksLonePrimary &&
+		(setsPrimary || k.step.Kind == model.SetWritable)
 	switch {
 	case k.step.Kind == model.Promote && !waits && k.Intent != nil && k.Intent.SettingsOf(k.Intent.From).SemiSync:
 		return reason.Newf("opens %s without semi-sync; Remora enables it as soon as a replica can acknowledge", s.Addr), nil

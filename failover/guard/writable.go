@@ -99,7 +99,11 @@ func MakeWritable(c *assess.Cluster, cause Cause, why string) (model.Step, *mode
 	// A recovery may open an old primary as it was before, which can be without the plugin.
 	wasOpenWithout := c.Intent != nil && c.Primary.WasRead() && c.Primary.Commits.HasNoPlugin
 	if c.Policy.Durability == policy.SemiSync && !wasOpenWithout {
-		step.SemiSync = c.SourceSemiSync(c.WaitCount(c.Primary))
+		n := c.WaitCount(c.Primary)
+		if c.MayRunAlone(c.Primary) {
+			n = c.Lowered().Limit(n)
+		}
+		step.SemiSync = c.WaitingFor(n)
 	}
 	return step, RefuseWritable(c, cause)
 }

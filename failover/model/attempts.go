@@ -171,5 +171,6 @@ func (t *Attempt) Failed() bool { return t != nil && t.Error != "" }
 func (s Step) RetriesForever() bool {
 	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
 	blocksWrites := s.BlocksWrites && s.Retry == NoRetry
-	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || blocksWrites || disablesSemiSync
+	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || blocksWrites || disablesSemiSync ||
+		s.Limits.LowersWait
 }

@@ -62,6 +62,9 @@ type Limits struct {
 	KeepsApplier bool
 	// KeepsReceiver is true if a stopped receiver only gets its new source, and stays stopped.
 	KeepsReceiver bool
+	// LowersWait is true if the step lets a primary wait for fewer replicas than the policy asks for.
+	// The leader records that first, and sends the statement only with its lock on the server.
+	LowersWait bool
 	// RoundTrip is that to the target. The time limits of the step grow with it.
 	RoundTrip topology.Duration
 	// Restart is what the assessment has concluded about the last start of the target.

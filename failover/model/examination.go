@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -103,6 +104,8 @@ type Examination struct {
 	Blockers  []Refusal `json:"blockers,omitempty"`
 	Readiness Readiness `json:"readiness"`
 	Next      NextStep  `json:"next"`
+	// AloneSince is since when the commits of the primary may exist only once; zero if they do not.
+	AloneSince time.Time `json:"alone_since,omitzero"`
 	// Site describes a cluster with an upstream.
 	Site *SiteStatus `json:"site,omitempty"`
 	// Warnings are what an operator must see at once, even if clients can write.

@@ -92,5 +92,13 @@ func orWord(text, otherwise string) string {
 	return text
 }
 
+// Acknowledgements returns for how many replicas a commit waits.
+func (p *SemiSyncPlan) Acknowledgements() int {
+	if !p.Source {
+		return 0
+	}
+	return max(1, p.WaitCount)
+}
+
 // IsOff reports whether the plan disables semi-sync for both roles.
 func (p *SemiSyncPlan) IsOff() bool { return !p.Source && !p.Replica }

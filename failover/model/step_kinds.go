@@ -24,6 +24,8 @@ const (
 	SetSemiSync StepKind = "set_semi_sync"
 	// ReleaseCommits releases commits on Target, the primary, that wait although replicas have them.
 	ReleaseCommits StepKind = "release_commits"
+	// ProveWait shows that commits on Target wait as SemiSync says, and records the earlier ones.
+	ProveWait StepKind = "prove_wait"
 	// CatchUp waits until Target has executed Until.
 	CatchUp StepKind = "catch_up"
 	// ApplyRelayLog stops the IO thread of Target, and waits until Target has applied everything.
@@ -151,6 +153,8 @@ var stepKindTable = map[StepKind]StepKindInfo{
 		Effects: []EffectKind{Reconnects, ChangesSemiSync}},
 	ReleaseCommits: {Name: "release waiting commits on TARGET", Executor: ByServers, Limit: usual,
 		Starts: StartsNoReplication},
+	ProveWait: {Name: "test semi-sync on TARGET", Executor: ByLeader, Limit: 5 * time.Second,
+		Starts: StartsNoReplication, InParts: true},
 	CatchUp: {Name: "wait for TARGET to catch up", Executor: ByServers, Limit: usual,
 		Starts:  StartsNoReplication,
 		Effects: []EffectKind{StartsApplier, EndsSessions}},

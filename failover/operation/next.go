@@ -288,6 +288,8 @@ func (t *decider) draining() Action {
 	switch {
 	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
+	case spareAcknowledgers(t.Cluster, t.server) < awaitedAcknowledgers(t.Cluster):
+		return t.await("see `remora status`", fmt.Sprintf("the primary to commit without %s", a))
 	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", fmt.Sprintf("other replicas to receive the commits that %s has acknowledged", a))
 	case t.op.Kind == model.DrainServer:
@@ -518,7 +520,7 @@ func (t *decider) refuseUnused() *model.Refusal {
 	acknowledges := t.Policy.Durability == policy.SemiSync && s.CanAcknowledge() && s.ChannelTo(t.PrimaryAddr) != nil
 	mayLackCommits := s.Record.Acks.Discarded != nil && !t.Primary.IsTopServer // the upstream has those of a standby
 	switch {
-	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits):
+	case acknowledges && (s.Acknowledges(t.PrimaryAddr).Answer != assess.Yes || mayLackCommits || t.WhyAlone() != nil):
 		return model.RefuseServer(s.Addr, "acknowledgements", "%s does not acknowledge commits yet", s.Addr).
 			Advising("see `remora doctor`")
 	case s.IsDelayed() || t.DescribeOwnFilters(s) != nil || t.WhyDoubted(s) != nil:

@@ -249,10 +249,10 @@ func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 		return model.RefuseServer(c.PrimaryAddr, "primary", "primary %s is unavailable", c.PrimaryAddr).
 			Advising("wait until the primary is reachable")
 	}
-	if have, want := spareAcknowledgers(c, s), c.NeededAcknowledgers(); have < want {
+	if have, want := spareAcknowledgers(c, s), c.IndispensableAcknowledgers(); want > 0 && have < want {
 		return model.RefuseServer(s.Addr, "acknowledgements",
 			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), s.Addr).
-			Advising("first add, start or undrain another semi-sync replica")
+			Advising("first add, start or undrain another semi-sync replica. %s", phrase.Capitalize(c.AdviseDegrade()))
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
 	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, s) < 1 {
@@ -267,7 +267,16 @@ func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 func haveOthersReceivedGoal(c *assess.Cluster, s *assess.Server, goal gtid.Set) bool {
 	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0
-	}), s) >= c.NeededAcknowledgers()
+	}), s) >= awaitedAcknowledgers(c)
+}
+
+// awaitedAcknowledgers returns for how many replicas commits will wait when a drained server stops.
+// Under `degrade`, a repair first lowers that number.
+func awaitedAcknowledgers(c *assess.Cluster) int {
+	if c.MayRunAlone(c.Primary) {
+		return c.Primary.Commits.InForce()
+	}
+	return c.IndispensableAcknowledgers()
 }
 
 func spareAcknowledgers(c *assess.Cluster, s *assess.Server) int {
@@ -300,8 +309,9 @@ func warnings(c *assess.Cluster, servers []*assess.Server) (list []string) {
 		}
 	}
 	if len(needed) > 0 {
-		list = append(list, fmt.Sprintf("No automatic failover is possible while %s%s is stopped, because too few replicas remain.",
-			phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed)))
+		list = append(list, fmt.Sprintf("No automatic failover is possible while %s%s is stopped, because too few replicas remain.%s",
+			phrase.When(len(needed) > 1, "one of "), topology.JoinAddrs(needed),
+			phrase.When(c.MayRunAlone(c.Primary), " Meanwhile the primary is alone, and its commits exist only once.")))
 	}
 	return list
 }
@@ -338,5 +348,5 @@ func isNeededForFailover(c *assess.Cluster, s *assess.Server) bool {
 		return true
 	}
 	// The promoted replica no longer acknowledges, so one more is needed.
-	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, s) <= c.NeededAcknowledgers()
+	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, s) <= c.IndispensableAcknowledgers()
 }

@@ -41,7 +41,7 @@ func mariadbParts(txReadOnly string) []Part {
 		{Name: partStatus, Essential: true, Privilege: "a login", SQL: "SHOW GLOBAL STATUS WHERE Variable_name IN (" +
 			"'Uptime','Threads_connected','Prepared_stmt_count','Rpl_semi_sync_master_status','Rpl_semi_sync_master_clients'," +
 			"'Rpl_semi_sync_master_yes_tx','Rpl_semi_sync_master_get_ack','Rpl_semi_sync_master_no_tx'," +
-			"'Rpl_semi_sync_master_no_times'," +
+			"'Rpl_semi_sync_master_no_times','Rpl_status'," +
 			"'Rpl_semi_sync_master_wait_sessions','Rpl_semi_sync_slave_status'," + accountStatus + galeraStatus + ")"},
 		{Name: partReplicas, Privilege: "REPLICATION MASTER ADMIN ON *.*", SQL: "SHOW SLAVE HOSTS"},
 	}
@@ -79,6 +79,7 @@ func (mariadb) Parse(results map[string]sqltext.Result) (*Reading, error) {
 			Waiting:              status.Integer("rpl_semi_sync_master_wait_sessions"),
 			ReplicaEnabled:       vars.On("rpl_semi_sync_slave_enabled"),
 			ReplicaActive:        status.On("rpl_semi_sync_slave_status"),
+			StartsAsReplica:      strings.HasSuffix(status["rpl_status"], "_SLAVE"),
 		},
 	}
 	st.Machine, st.Boot = runOf(vars, vars["port"])

@@ -53,6 +53,8 @@ type Command struct {
 	MayAcknowledge  *MayAcknowledge  `json:"may_acknowledge,omitempty" action:"record the semi-sync replica"`
 	NoteCommit      *NoteCommit      `json:"note_commit,omitempty" action:"record the first commit"`
 	NoteShutdown    *NoteShutdown    `json:"note_shutdown,omitzero" action:"record the shutdown" feature:"shutdown"`
+	LowerWait       *LowerWait       `json:"lower_wait,omitzero" action:"lower the semi-sync wait" feature:"lone_primary"`
+	ProveWait       *ProveWait       `json:"prove_wait,omitzero" action:"record the semi-sync wait" feature:"lone_primary"`
 	CorrectLoss     *CorrectLoss     `json:"correct_loss,omitempty" action:"correct the loss"`
 	Rescue          *RecordSaved     `json:"rescue,omitempty" action:"record saved transactions"`
 	ExpireRescues   *ExpireSaved     `json:"expire_rescues,omitempty" action:"expire saved transactions"`

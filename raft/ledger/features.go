@@ -37,6 +37,8 @@ var Features = []Feature{
 	{Name: "risks", Title: "the record of unmet conditions", Format: 3},
 	{Name: FeatureShutdown, Title: "the fence at the first sign of a shutdown of MySQL", Format: 3},
 	{Name: "revert_records", Title: "the records that complete an interrupted revert and reserve its GTIDs", Format: 3},
+	{Name: FeatureLonePrimary, Title: "the record of a lone primary, without which `degrade` keeps no guarantee, " +
+		"and `async` leaves semi-sync on", Format: 3},
 }
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.

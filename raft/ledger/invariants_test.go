@@ -48,7 +48,7 @@ func missing(executed map[string]int) (never []string) {
 		// others.
 		if f.Type.Kind() == reflect.Pointer && executed[f.Type.Elem().Name()] == 0 &&
 			!slices.Contains([]string{"Upgrade", "Found", "Configure", "RecordVoter", "SetPhase", "RecordPassword",
-				"CorrectLoss", "NoteCommit", "NoteShutdown"}, f.Name) {
+				"CorrectLoss", "NoteCommit", "NoteShutdown", "LowerWait", "ProveWait"}, f.Name) {
 			never = append(never, f.Name)
 		}
 	}

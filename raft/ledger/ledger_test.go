@@ -149,6 +149,10 @@ func command(id string, at time.Time, op any) Command {
 		cmd.MayAcknowledge = op
 	case *NoteShutdown:
 		cmd.NoteShutdown = op
+	case *LowerWait:
+		cmd.LowerWait = op
+	case *ProveWait:
+		cmd.ProveWait = op
 	case *NoteCommit:
 		cmd.NoteCommit = op
 	case *CorrectLoss:

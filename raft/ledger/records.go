@@ -55,6 +55,10 @@ func mergeRecords(r, o model.Record) model.Record {
 	r.Strangers, r.Excluded = cmp.Or(r.Strangers, o.Strangers), cmp.Or(r.Excluded, o.Excluded)
 	r.TLS, r.Revert = cmp.Or(r.TLS, o.TLS), cmp.Or(r.Revert, o.Revert)
 	r.Extra.Held, r.Extra.Removed = r.Extra.Held.Union(o.Extra.Held), r.Extra.Removed.Union(o.Extra.Removed)
+	if o.Lowered != nil {
+		r.Lowered = r.Lowered.To(o.Lowered.WaitCount, o.Lowered.Since, o.Lowered.Epoch)
+	}
+	r.HasManagedSemiSync = r.HasManagedSemiSync || o.HasManagedSemiSync
 	r.HasOldPassword = r.HasOldPassword || o.HasOldPassword
 	r.Undo = o.Undo.With(r.Undo...)
 	for _, d := range o.Doubts {
@@ -82,7 +86,8 @@ type UpdateRecords struct {
 
 func (u *UpdateRecords) cluster() string { return u.Cluster }
 
-func (u *UpdateRecords) change(_ *State, c *Cluster, _ entry) Result {
+func (u *UpdateRecords) change(s *State, c *Cluster, e entry) Result {
+	before := c.Records.Of(c.Route.Writer).Lowered
 	for _, x := range u.Records {
 		switch old := c.Records.Of(x.Addr); {
 		case !c.knows(x.Addr):
@@ -92,6 +97,7 @@ func (u *UpdateRecords) change(_ *State, c *Cluster, _ entry) Result {
 		}
 		c.Records = c.Records.With(x.Addr, func(r *model.Record) { *r = x })
 	}
+	s.noteLowered(c, c.Route.Writer, before, e)
 	return Result{}
 }
 

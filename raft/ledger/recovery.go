@@ -36,6 +36,9 @@ func (b *Begin) change(s *State, c *Cluster, e entry) Result {
 	if refusal := b.checkRoute(c); refusal.IsRefused() {
 		return refusal
 	}
+	if refusal := s.refuseLonePrimary(c, &in); refusal.IsRefused() {
+		return refusal
+	}
 	if b.Readers != nil && !in.Regroups() { // the proxies get them with the epoch of the intent
 		readers, refusal := c.checkAssignment(in.From, b.Readers)
 		if refusal.IsRefused() {

@@ -216,6 +216,7 @@ func newController(deps Dependencies, t termState, cluster string) *Controller {
 		Read: ctl.executor.Read}
 	ctl.executor.SetPassword = ctl.setPassword
 	ctl.executor.LeaderSteps[model.Locate] = ctl.executor.Locate
+	ctl.executor.LeaderSteps[model.ProveWait] = ctl.executor.ProveWait
 	ctl.runner = &runner.Runner{Executor: ctl.executor, Turn: ctl.turn, Wake: func() { t.Evidence.Changed.Notify(cluster) },
 		IsRecovering: func() bool { return deps.Ports.Consensus.State().Clusters[cluster].Intent != nil }}
 	ctl.repairs = &repairs{cluster: cluster, log: deps.Log, recorder: t.Recorder, background: ctl.background,

@@ -35,7 +35,7 @@
 //     happened within a minute.
 //   - Replication was stopped or points to another source: the leader repairs it. A stop after the
 //     end of the recovery looks like that of an operator, so the leader only reports it.
-//   - Semi-sync was changed: the leader sets it as the policy says.
+//   - Semi-sync was changed: the leader sets it as the policy says. A lowering needs the lock.
 //   - Sessions were ended (one request ends up to 50): their clients connect again.
 //
 // None of these statements can cause writes to two primaries. An acknowledged write can be lost in

@@ -27,6 +27,8 @@ var (
 	clusterPaused = metric.Gauge("cluster_paused",
 		"1 if the cluster is paused with `remora pause`, otherwise 0.", "cluster")
 	clusterObserved = metric.Gauge("cluster_observed", "1 if the cluster is in observe mode, otherwise 0.", "cluster")
+	primaryAlone    = metric.Gauge("cluster_primary_alone_since_timestamp_seconds",
+		"Since when the commits of the primary may exist only once. Absent unless the primary is alone.", "cluster")
 	clusterFindings = metric.Gauge("cluster_findings",
 		"Number of current findings by code, priority (1 is the most urgent) and subject, which is a server or a node. "+
 			"The label maintenance is downtime, drain or pause if that explains the finding, and otherwise empty.",
@@ -68,7 +70,7 @@ var (
 func Metrics(current func() *Term) metric.Collector {
 	return metric.Collector{
 		Metrics: append([]*metric.Metric{clusterWrites, clusterState, clusterPaused, clusterObserved, clusterFindings,
-			clusterDowntimes, primaryDowntime, siteState, upstreamLag,
+			clusterDowntimes, primaryDowntime, primaryAlone, siteState, upstreamLag,
 			failoverBlocked, lastRecovery, lostTransactions, serverUp, serverPrimary, serverLag, serverProbe,
 			losses, readiness, failoverEstimate, readinessWarnings, voterTolerance, agentsTotal, agentsCurrent},
 			publish.StoreMetrics...),
@@ -110,6 +112,9 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	}
 	send(clusterPaused, metric.Bool(c.Paused.Lasts(c.Snapshot.TakenAt)), ctl.cluster)
 	send(clusterObserved, metric.Bool(c.Observed), ctl.cluster)
+	if !v.AloneSince.IsZero() {
+		send(primaryAlone, float64(v.AloneSince.UnixMilli())/1000, ctl.cluster)
+	}
 	for _, level := range model.ReadinessLevels {
 		send(readiness, metric.Bool(level == v.Readiness.Level), ctl.cluster, string(level))
 	}

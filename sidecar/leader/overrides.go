@@ -5,7 +5,6 @@ import (
 
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
-	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
 )
@@ -83,7 +82,7 @@ func (o overrides) describe(c *assess.Cluster, step model.Step) string {
 				"of replication, use `remora replica detach`.", s.Addr, step.Source)
 		}
 	case model.SetSemiSync:
-		mayHaveDegraded := s == c.Primary && c.Policy.SemiSync.Blocked == policy.BlockedDegrade
+		mayHaveDegraded := s == c.Primary && (c.Degrades() || c.Lowered() != nil)
 		if known.hadSemiSync && !hasSemiSync(c, s) && !mayHaveDegraded {
 			return fmt.Sprintf("Semi-sync was disabled on %s, and Remora has enabled it again, as the policy requires. To "+
 				"keep it off, run `remora pause %s --reason maintenance` first.", s.Addr, cluster)

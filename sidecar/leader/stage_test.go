@@ -162,6 +162,8 @@ func (s *stage) Do(ctx context.Context, step model.Step) error {
 }
 
 // StatementsEnded always reports that no statement is left.
+func (*stage) ProveWait(context.Context, model.Step) (gtid.Set, error) { return gtid.Set{}, nil }
+
 func (*stage) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
 
 func (*stage) Close() {}

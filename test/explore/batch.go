@@ -104,8 +104,8 @@ func (b Batch) play(ctx context.Context, s Scenario) Outcome {
 // command returns the command that runs a scenario again. It names a file if the scenario has one.
 func (b Batch) command(s Scenario) string {
 	if s.Length > 0 && s.File == "" {
-		return fmt.Sprintf("make soak FOR=%s SEED=%s %s", s.Length, strings.TrimPrefix(s.Name, "soak-"),
-			strings.Join(b.Variables, " "))
+		return fmt.Sprintf("make soak FOR=%s SEED=%s SERVERS=%d %s", s.Length, strings.TrimPrefix(s.Name, "soak-"),
+			s.Environment.servers(), strings.Join(b.Variables, " "))
 	}
 	selection := "FILE=" + s.File
 	if s.File == "" {

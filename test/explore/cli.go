@@ -28,6 +28,8 @@ type status struct {
 		Actions         []advice.Action
 	}
 	Next model.NextStep
+	// AloneSince is zero unless the primary is alone.
+	AloneSince time.Time `json:"alone_since"`
 
 	Servers  []instance
 	Blockers []any `json:"failover_blockers"`

@@ -153,6 +153,9 @@ func (r *run) whyServersCannotCommit(ctx context.Context) string {
 		return "no server is reachable"
 	case complete == 0 && r.env.SemiSync:
 		return "no reachable server has all acknowledged rows"
+	case r.env.degrades() && r.has(r.primary(), unusable) && !h.samples[len(h.samples)-1].AloneSince.IsZero():
+		return "the lone primary has failed"
+	case r.env.degrades():
 	case r.env.SemiSync && usable < r.env.serversForCommit():
 		return "too few reachable servers can acknowledge"
 	case r.env.SemiSync && usable == r.env.serversForCommit() && isCut && !r.has(r.primary(), unusable):
@@ -168,6 +171,10 @@ func (r *run) isCutFromPrimary(c *component) bool {
 }
 
 var waitCount = regexp.MustCompile(`wait_count: (\d)`)
+
+func (e Environment) degrades() bool {
+	return e.SemiSync && strings.Contains(e.Policy, "blocked: degrade")
+}
 
 // serversForCommit returns how many servers a commit needs under semi-sync.
 func (e Environment) serversForCommit() int {

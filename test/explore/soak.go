@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/httpapi/access"
 )
 
@@ -29,8 +30,8 @@ var everyday = []choice{
 const healingTime = 90 * time.Second
 
 // Soak returns a scenario that runs one fleet through everyday events for a time. One event in five
-// overlaps another, and one in forty lasts for minutes.
-func Soak(seed uint64, length time.Duration) Scenario {
+// overlaps another, and one in forty lasts for minutes. Two servers get `semi_sync.blocked: degrade`.
+func Soak(seed uint64, length time.Duration, servers int) Scenario {
 	random := rand.New(rand.NewPCG(seed, 0))
 	draw := func() Step {
 		var rows []choice
@@ -43,6 +44,9 @@ func Soak(seed uint64, length time.Duration) Scenario {
 		}
 		row := rows[random.IntN(len(rows))]
 		step := Step{Action: word(row.actions), Target: word(row.targets)}
+		if servers == 2 && step.Target == "replica2" {
+			step.Target = "replica1"
+		}
 		if actions[step.Action].lasts {
 			step.For = time.Duration(1+random.IntN(8)) * time.Second
 		}
@@ -52,7 +56,11 @@ func Soak(seed uint64, length time.Duration) Scenario {
 		return step
 	}
 	s := Scenario{Name: fmt.Sprint("soak-", seed), Length: length,
-		Environment: Environment{Nodes: 3, SemiSync: true, ServerDefaults: true, Applications: true, Policy: "anti_flap: 10s"}}
+		Environment: Environment{Servers: servers, Nodes: 3, SemiSync: true, ServerDefaults: true, Applications: true,
+			Policy: "anti_flap: 10s"}}
+	if servers == 2 {
+		s.Environment.Policy += ", semi_sync: {blocked: degrade}"
+	}
 	for range 1 + length/stepPause {
 		s.Steps = append(s.Steps, draw())
 		if random.IntN(5) == 0 {
@@ -169,6 +177,8 @@ func (r *run) noteTotals(ctx context.Context) {
 		last = o.done
 	}
 	events, pages := 0, 0
+	alone := h.describeLoneTime()
+	records, _ := r.readRecords(ctx) // the end of the run reports an error
 	for _, e := range h.episodes {
 		if e.step.Action == healAction {
 			events++
@@ -181,9 +191,51 @@ func (r *run) noteTotals(ctx context.Context) {
 			pages++
 		}
 	}
+	r.figures = append(r.figures, alone, h.describeFailovers(records))
 	if r.applications != nil {
 		r.figures = append(r.figures, r.applications.figure())
 	}
 	r.figures = append(r.figures, fmt.Sprintf("%d events, %d pages; no proxy could write for %.1f s, at most %.1f s at a time",
 		events, pages, total.Seconds(), longest.Seconds()))
+}
+
+// describeLoneTime says for how long the status has called the primary alone.
+func (h *history) describeLoneTime() string {
+	var total, current, longest time.Duration
+	times := 0
+	for n := 1; n < len(h.samples); n++ {
+		switch s := h.samples[n]; {
+		case s.leader == "":
+		case s.AloneSince.IsZero():
+			current = 0
+		default:
+			if current == 0 {
+				times++
+			}
+			step := s.at.Sub(h.samples[n-1].at)
+			total, current = total+step, current+step
+			longest = max(longest, current)
+		}
+	}
+	return fmt.Sprintf("the primary was alone %d times, for %.0f s in all, and at most %.0f s at a time", times,
+		total.Seconds(), longest.Seconds())
+}
+
+// describeFailovers counts the failovers that the ledger still has, and those of a primary without a
+// fault.
+func (h *history) describeFailovers(records []record) string {
+	all, needless := 0, 0
+	for _, x := range records {
+		if x.whole.Intent.Kind != model.KindFailover {
+			continue
+		}
+		all++
+		began := x.whole.Intent.At
+		if !h.any(began.Add(-recoveryTime), began, func(e episode) bool {
+			return e.target != nil && e.target.kind == server && e.target.index == x.from && e.effect&unusable != 0
+		}) {
+			needless++
+		}
+	}
+	return fmt.Sprintf("%d of the last %d failovers replaced a primary without a fault", needless, all)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -21,6 +22,8 @@ func (s SlowServers) Do(ctx context.Context, _ model.Step) error {
 }
 
 func (SlowServers) StatementsEnded(topology.Addr) (since time.Time, ok bool) { return since, true }
+
+func (SlowServers) ProveWait(context.Context, model.Step) (gtid.Set, error) { return gtid.Set{}, nil }
 
 func (SlowServers) Lock(context.Context, topology.Addr, time.Time) error { return nil }
 

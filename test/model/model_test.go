@@ -61,6 +61,14 @@ var options = []string{
 	"NO_DECLINE", // mistake: open because the other site is a standby now
 	"NO_RECHECK", // mistake: undo a seal although the other site has more transactions
 
+	// lone.pml. Its first number is that of the writes. It also has NO_LOCK.
+	"LONE",
+	"OFF_FIRST",     // mistake: turn semi-sync off before the record is committed
+	"IN_RECOVERY",   // mistake: let the old primary go alone during a failover
+	"OLD_PROOF",     // mistake: accept a proof from before the last lowering
+	"NO_CATCH_UP",   // mistake: end the record before the replica has the commits
+	"IGNORE_RECORD", // mistake: replace a lone primary
+
 	"REACH", // report when the new primary confirms a write, to show that the protocol can finish
 }
 
@@ -137,6 +145,15 @@ var configurations = []configuration{
 	{3, "SWITCHOVER AGENT NO_CLOSE", loss, true},
 	{2, "SWITCHOVER AGENT LATE NO_COMPARE", loss, true},
 
+	{3, "LONE", holds, false},
+	{3, "LONE REACH", finishes, true},
+	{3, "LONE OFF_FIRST", loss, false},
+	{3, "LONE NO_LOCK", loss, true},
+	{3, "LONE IN_RECOVERY", loss, true},
+	{3, "LONE OLD_PROOF", loss, true},
+	{3, "LONE NO_CATCH_UP", loss, true},
+	{3, "LONE IGNORE_RECORD", loss, true},
+
 	{1, "SITES RESTORE COLD", holds, false},
 	{2, "SITES RESTORE COLD", holds, true},
 	{1, "SITES REACH", finishes, true},
@@ -162,7 +179,7 @@ func TestModel(t *testing.T) {
 		t.Run(strconv.Itoa(c.servers)+" "+c.options, func(t *testing.T) {
 			t.Parallel()
 			s := search{t, t.TempDir(), c}
-			file := map[string]string{"SITES": "sites.pml"}[strings.Fields(c.options)[0]]
+			file := map[string]string{"SITES": "sites.pml", "LONE": "lone.pml"}[strings.Fields(c.options)[0]]
 			model, err := os.ReadFile(cmp.Or(file, "protocol.pml"))
 			if err != nil {
 				t.Fatal(err)
@@ -230,7 +247,7 @@ func (s search) result() (result, states string) {
 	case strings.Contains(found, "new_confirmed"), strings.Contains(found, "is_second"),
 		strings.Contains(found, "writable[(1-s)]"):
 		return twoWriters, states
-	case strings.Contains(found, "has["), strings.Contains(found, "has_all"):
+	case strings.Contains(found, "has["), strings.Contains(found, "has_"):
 		return loss, states
 	case found != "":
 		return finishes, states

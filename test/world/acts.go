@@ -56,7 +56,7 @@ func (a acts) Lock(ctx context.Context, addr topology.Addr, _ time.Time) error {
 func (a acts) delay(s *server, step model.Step, by time.Duration) {
 	w := a.p.node.w
 	w.mu.Lock()
-	sent := time.Now()
+	sent, renewals := time.Now(), s.renewals
 	s.holder = cmp.Or(s.holder, a.p)
 	w.mu.Unlock()
 	w.running.Go(func() {
@@ -64,7 +64,7 @@ func (a acts) delay(s *server, step model.Step, by time.Duration) {
 			return
 		}
 		w.mu.Lock()
-		isEnded := s.holder != a.p || step.Kind == model.SetWritable
+		isEnded := s.holder != a.p || s.renewals != renewals || step.Kind == model.SetWritable
 		w.mu.Unlock()
 		if isEnded {
 			w.event("the delayed batch %q has no session", step)
@@ -384,6 +384,9 @@ func (s *server) setSemiSync(plan *model.SemiSyncPlan) {
 	s.semiSource = plan.Source
 	if plan.WaitCount > 0 && s.w.options.MySQL {
 		s.semiWait = plan.WaitCount
+	}
+	if !plan.Source && !s.readOnly {
+		s.w.checks.checkLone(s)
 	}
 	if !plan.Source {
 		s.confirmWaiting()

@@ -200,7 +200,7 @@ func (c *checks) checkWaivers(s *server) {
 			c.w.failLocked("invariant 16: %s waives %s, which nobody has confirmed", in.ID, rule)
 		}
 	}
-	mayOpenAlone := confirmed.Has(model.RuleTooFewReplicas, model.RuleDurability)
+	mayOpenAlone := c.w.options.Degrades || confirmed.Has(model.RuleTooFewReplicas, model.RuleDurability)
 	if c.w.options.SemiSync && !s.semiSource && c.mayWrite() && !mayOpenAlone {
 		c.w.failLocked("invariant 16: %s opens without semi-sync, and %s waives only %v", s.addr, in.ID, in.Waived)
 	}

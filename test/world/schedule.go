@@ -30,6 +30,8 @@ type Schedule struct {
 	TakesLocks    bool
 	Share         int
 	Faults        []Fault
+	// DelaysLowering is by how much the network delays the first statement that lowers the wait.
+	DelaysLowering time.Duration
 	// Faulty names the only node whose clients may notice the faults; empty if others may too.
 	Faulty string
 }
@@ -416,6 +418,9 @@ func (s Schedule) Run(o Options) Outcome {
 	o.MySQL, o.WaitCount, o.Syncs, o.Manual = s.MySQL, s.WaitCount, s.Syncs, s.Manual
 	o.IsJudged, o.Degrades, o.AckTimeout, o.Clones = s.IsJudged, s.Degrades, s.AckTimeout, s.Clones
 	o.Throttles, o.TakesLocks = s.Throttles, s.TakesLocks
+	if s.DelaysLowering > 0 {
+		o.DelayBatch = delayFirstLowering(s.DelaysLowering)
+	}
 	create := New
 	if s.HasSites {
 		create = NewSites

@@ -37,11 +37,13 @@ func (t *txn) gtid() string {
 // nothing waits while holding it.
 type server struct {
 	holder *process // whose session has the leader's lock
-	w      *World
-	addr   topology.Addr
-	name   topology.Addr // what it reports itself as: addr, or its second address
-	host   string
-	id     uint32
+	// renewals counts how often a leader has replaced its own session with the lock.
+	renewals int
+	w        *World
+	addr     topology.Addr
+	name     topology.Addr // what it reports itself as: addr, or its second address
+	host     string
+	id       uint32
 	// foreign means that the server belongs to another application and reuses the address of a
 	// removed server.
 	foreign bool

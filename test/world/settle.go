@@ -269,7 +269,7 @@ func (w *World) account() {
 		}
 	}
 	named := w.opened || slices.ContainsFunc(w.sites(), (*World).reportsLoss)
-	isWeakened := w.options.Degrades || w.options.AckTimeout > 0 || w.hasIgnored
+	isWeakened := w.options.AckTimeout > 0 || w.hasIgnored
 	isAccepted := isWeakened || w.opened || w.isTakenOver
 	w.checkUnacknowledged(slices.DeleteFunc(slices.Clone(lost), func(id int) bool { return slices.Contains(own, id) }))
 	switch {

@@ -233,10 +233,10 @@ func scheduleOf(seed uint64) Schedule { return scheduleFor(os.Getenv(envFlavor),
 
 const sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor = "sites", "busy", "guarantee", "return"
 
-const secondFaultFlavor = "second"
+const secondFaultFlavor, loneFlavor = "second", "lone"
 
 // otherKinds are the flavors besides plain replication.
-var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor, secondFaultFlavor}
+var otherKinds = []string{sitesFlavor, busyFlavor, guaranteeFlavor, returnFlavor, secondFaultFlavor, loneFlavor}
 
 func scheduleFor(flavor string, seed uint64) Schedule {
 	if flavor == busyFlavor {
@@ -244,6 +244,9 @@ func scheduleFor(flavor string, seed uint64) Schedule {
 	}
 	if flavor == guaranteeFlavor {
 		return NewGuaranteeSchedule(seed, seed%2 == 0)
+	}
+	if flavor == loneFlavor {
+		return NewLoneSchedule(seed, seed%2 == 0)
 	}
 	if flavor == returnFlavor {
 		return NewReturnSchedule(seed, seed%2 == 0)

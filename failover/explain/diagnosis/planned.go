@@ -43,7 +43,8 @@ func markPlanned(c *assess.Cluster, list []model.Finding) {
 	for n := range list {
 		x := &list[n]
 		isExpected := slices.Contains(expected, x.Problem()) && isOutOfService(c, x.Server)
-		lacksReplicas := x.Problem() == "AllMasterReplicasNotReplicating" && lacksOnlyPlanned(c)
+		lacksReplicas := (x.Problem() == "AllMasterReplicasNotReplicating" || x.Problem() == primaryAlone) &&
+			lacksOnlyPlanned(c)
 		endsWithCopy := awaitsCopy(c, x.Server) && x.Priority > Urgent && x.Problem() != "LogInRefused"
 		if isExpected || lacksReplicas || endsWithCopy {
 			x.IsPlanned, x.Actions = true, []advice.Action{awaitWork(c)}

@@ -35,10 +35,9 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	if why := c.WhyProxyEndsWaits(); why != nil {
 		wait = "Commits are waiting for a semi-sync acknowledgement, but can succeed without one: " + why.String() + "."
 	}
-	if c.Policy.Durability == policy.SemiSync && c.Policy.SemiSync.Manage &&
-		c.Policy.SemiSync.Blocked == policy.BlockedDegrade {
+	if c.Degrades() {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))
-		if c.RefuseInactive() == nil {
+		if c.RefuseInactive() == nil && c.Primary.WhyNeverAlone() == nil {
 			actions = nil
 		}
 	}
@@ -74,9 +73,17 @@ func waitOrResume(c *assess.Cluster) advice.Action {
 	return awaitRepair(c, "", advice.Wait.Now().Saying("Remora restores writes by itself"))
 }
 
-// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to
-// do.
-func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
+// absence explains why replicas do not acknowledge.
+type absence struct {
+	causes []string
+	// actions bring these replicas back.
+	actions                   []advice.Action
+	hasStopped, hasUnreadable bool
+}
+
+func whyReplicasAreAway(c *assess.Cluster) absence {
+	var causes []string
+	var actions []advice.Action
 	var manual, stopped, away, silent []topology.Addr
 	var repairs, starts []advice.Action
 	for _, s := range c.Others() {
@@ -113,14 +120,21 @@ func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.
 	if len(silent) > 0 {
 		actions = append(actions, checkNetwork(topology.JoinAddrs(silent), c.PrimaryAddr))
 	}
-	if isReconnecting(c) || len(manual)+len(stopped) > 0 {
-		return causes, actions
+	return absence{causes, actions, len(manual)+len(stopped) > 0, len(away) > 0}
+}
+
+// whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to
+// do.
+func whyNoAcknowledgement(c *assess.Cluster) (causes []string, actions []advice.Action) {
+	x := whyReplicasAreAway(c)
+	if isReconnecting(c) || x.hasStopped {
+		return x.causes, x.actions
 	}
-	actions = append(actions, restoreReplica(c)...)
-	if len(away) == 0 {
+	actions = append(x.actions, restoreReplica(c)...)
+	if !x.hasUnreadable {
 		actions = append(actions, replaceWaitingPrimary(c)...)
 	}
-	return causes, actions
+	return x.causes, actions
 }
 
 // reconnect proposes to restart the IO thread of a silent replica, or to wait while Remora does.

@@ -28,7 +28,7 @@ type Blocked string
 const (
 	BlockedWait Blocked = "wait" // writes stay blocked, and no acknowledged transaction is lost
 	// BlockedDegrade reduces the number of necessary acknowledgements to the number of replicas that
-	// can acknowledge. Without such a replica, commits need no acknowledgement.
+	// can acknowledge. Without such a replica, the primary is alone, and Remora does not replace it.
 	BlockedDegrade Blocked = "degrade"
 )
 

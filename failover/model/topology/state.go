@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -314,6 +315,8 @@ type SemiSync struct {
 	// ReplicaActive is true if the replica acknowledges transactions now.
 	ReplicaActive bool `json:"replica_active"`
 
+	// StartsAsReplica is true if MariaDB has started with init-rpl-role=SLAVE.
+	StartsAsReplica bool `json:"starts_as_replica,omitzero" since:"3"`
 	// NoSource is true if MySQL has not loaded the semi-sync plugin for sources.
 	NoSource bool `json:"no_source,omitempty"`
 	// NoReplica is true if MySQL has not loaded the plugin for replicas.
@@ -438,6 +441,18 @@ func (s *State) MajorVersion() (major, minor int) {
 	major, _ = strconv.Atoi(parts[0])
 	minor, _ = strconv.Atoi(parts[1])
 	return major, minor
+}
+
+// TruncatesAsSemiSyncReplica reports whether this release of MariaDB drops unacknowledged commits in
+// a crash recovery if it starts with rpl_semi_sync_slave_enabled (MDEV-33465).
+func (s *State) TruncatesAsSemiSyncReplica() bool {
+	var v [3]int
+	_, _ = fmt.Sscanf(s.Version, "%d.%d.%d", &v[0], &v[1], &v[2]) // missing parts are 0
+	corrected := map[[2]int]int{{10, 6}: 19, {10, 11}: 9, {11, 1}: 6, {11, 2}: 5, {11, 4}: 3, {11, 5}: 2}
+	if patch, isListed := corrected[[2]int(v[:2])]; isListed {
+		return v[2] < patch
+	}
+	return slices.Compare(v[:2], []int{10, 6}) > 0 && slices.Compare(v[:2], []int{11, 5}) < 0
 }
 
 // OutOfOrderGTID is the error with which MariaDB stops an SQL thread because of gtid_strict_mode.

@@ -41,15 +41,14 @@ func refuseTooFewReplicas(c *assess.Cluster) *model.Refusal {
 	working := xslices.Filter(c.Others(), func(s *assess.Server) bool {
 		return s.Replicates() && !s.IsDelayed() && !s.IsLeftAlone()
 	})
-	if len(working) >= need {
+	if len(working) >= need || (len(working) > 0 && c.MayRunAlone(working[0]) && c.MayRunAlone(c.Primary)) {
 		return nil
 	}
 	return &model.Refusal{Rule: model.RuleTooFewReplicas, Subject: c.PrimaryAddr, Overridable: true,
 		Title: "The cluster has too few replicas for semi-sync",
 		Message: fmt.Sprintf("with `durability: semi_sync`, a failover needs %d working replicas without a delay, but "+
 			"the cluster has %d", need, len(working)),
-		Remedy: "start or add a replica. If a failover may lose transactions, set `durability: async` in the policy, " +
-			"and run `remora config apply`"}
+		Remedy: "start or add a replica. " + phrase.Capitalize(c.AdviseDegrade())}
 }
 
 // isForeign reports whether an address in a proxy belongs to no server of the cluster.

@@ -38,6 +38,9 @@ func (x *preflight) tryServers(c *assess.Cluster, ch *promotion.Choice, steps []
 	if c.Policy.Durability == policy.SemiSync {
 		needed = c.WaitCount(ch.Best.Server)
 	}
+	if c.MayRunAlone(ch.Best.Server) {
+		needed = min(needed, len(followers))
+	}
 	isSound := func(s *assess.Server) bool { return len(faults(s)) == 0 }
 	slices.SortStableFunc(others, func(a, b *assess.Server) int {
 		return cmp.Or(assess.FalseFirst(!isSound(a), !isSound(b)), assess.FalseFirst(!a.Replicates(), !b.Replicates()),

@@ -30,6 +30,9 @@ func hasLosslessSuccessor(c *assess.Cluster) bool {
 	if !ch.Ok() || !c.Guarantee(ch.Best.Server).Holds || len(ch.Unusable(ch.Best)) > 0 {
 		return false
 	}
+	if c.WhyDoubted(ch.Best.Server) != nil {
+		return false
+	}
 	isFit := func(a topology.Addr) bool {
 		s := c.Server(a)
 		x := s.Channel()
@@ -37,5 +40,7 @@ func hasLosslessSuccessor(c *assess.Cluster) bool {
 		return !isLeftStopped && !s.CannotApply() && len(c.WhyStepsFail(s)) == 0
 	}
 	followers := xslices.Filter(ch.Followers(), isFit)
-	return isFit(ch.Best.Addr) && len(followers) >= c.WaitCount(ch.Best.Server)
+	// A primary that only lacks acknowledgements can run alone just as well as its successor.
+	needsNoFollower := c.MayRunAlone(ch.Best.Server) && c.StoppedWrites().Cause != topology.CauseAcknowledgement
+	return isFit(ch.Best.Addr) && (needsNoFollower || len(followers) >= c.WaitCount(ch.Best.Server))
 }

@@ -170,7 +170,7 @@ func refuseData(c *assess.Cluster, s, to *assess.Server) *model.Refusal {
 
 // refuseLastAcknowledger refuses to take a replica from the primary if commits would then wait.
 func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	have, want := len(otherAcknowledgers(c, s)), max(c.WaitCount(c.Primary), c.Primary.Commits.Required)
+	have, want := len(otherAcknowledgers(c, s)), c.IndispensableAcknowledgers()
 	isReceiving := s.Receives(c.PrimaryAddr) && s.IsSemiSyncReplica()
 	if have >= want || (!acknowledges(c, s) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
 		return nil
@@ -181,7 +181,8 @@ func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal 
 	}
 	return model.RefuseServer(s.Addr, "acknowledgements",
 		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr, phrase.Count(want,
-			"acknowledgement"), s.Addr, left).Advising("first connect another semi-sync replica directly to the primary")
+			"acknowledgement"), s.Addr, left).
+		Advising("first connect another semi-sync replica directly to the primary. %s", phrase.Capitalize(c.AdviseDegrade()))
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.
@@ -194,7 +195,8 @@ func refuseDetach(c *assess.Cluster, s *assess.Server) *model.Refusal {
 	usable := xslices.Filter(c.Servers, func(o *assess.Server) bool {
 		return o != c.Primary && o.Fresh() && o.IsReplica() && o.CanAcknowledge()
 	})
-	if c.Policy.Durability == policy.SemiSync && slices.Contains(usable, s) && len(usable) == c.WaitCount(c.Primary)+1 {
+	needsAll := c.Policy.Durability == policy.SemiSync && !c.MayRunAlone(c.Primary)
+	if needsAll && slices.Contains(usable, s) && len(usable) == c.WaitCount(c.Primary)+1 {
 		return model.RefuseServer(s.Addr, "acknowledgements",
 			"detaching %s would block automatic failover, because a new primary would have too few semi-sync replicas", s.Addr).
 			Advising("%s", remedy)

@@ -109,7 +109,7 @@ func whyRetarget(p *Planner, kept promotion.Choice) string {
 // target may be opened.
 func attachReplicas(p *Planner) bool {
 	impatient := !p.Snapshot.TakenAt.Before(p.RecoveryStart().Add(Patience))
-	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.In.Waived.AllowsFewerAcknowledgers())) {
+	if p.Policy.Durability != policy.SemiSync || (impatient && (p.by.usesGTID() || p.allowsFewerAcknowledgers())) {
 		return true
 	}
 	attached, acking := countAttached(p)
@@ -143,7 +143,7 @@ func attachReplicas(p *Planner) bool {
 		steps = append(steps, step)
 	}
 	areTooFew := attached+counted < p.WaitCount(p.Server(p.target))
-	if !p.by.usesGTID() && areTooFew && !p.In.Waived.AllowsFewerAcknowledgers() {
+	if !p.by.usesGTID() && areTooFew && !p.allowsFewerAcknowledgers() {
 		awaitFollowers(p)
 		return false
 	}

@@ -190,22 +190,24 @@ func (p *Planner) followBeside(to *assess.Server) []model.Step {
 	return steps
 }
 
-// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. If an
-// operator has accepted that too few replicas follow it, it waits for as many as there are, so that
+// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. If the policy
+// or an operator accepts that too few replicas follow it, it waits for as many as there are, so that
 // it can commit. So does a primary with durability: async, which uses its own settings.
 func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 	others := p.countAcknowledgers(to)
-	if p.Policy.Durability != policy.SemiSync {
+	switch {
+	case p.Policy.Durability != policy.SemiSync:
 		return relievedSemiSync(to, others)
+	case !p.allowsFewerAcknowledgers():
+		return p.SourceSemiSync(p.WaitCount(to))
+	case to.WasRead() && to.Commits.HasNoPlugin:
+		return p.WaitingFor(0)
 	}
-	n := p.WaitCount(to)
-	if p.In.Waived.AllowsFewerAcknowledgers() {
-		n = min(n, others)
-		if n == 0 || (to.WasRead() && to.Commits.HasNoPlugin) {
-			return &model.SemiSyncPlan{}
-		}
-	}
-	return p.SourceSemiSync(n)
+	return p.WaitingFor(min(p.WaitCount(to), others))
+}
+
+func (p *Planner) allowsFewerAcknowledgers() bool {
+	return p.In.Waived.AllowsFewerAcknowledgers() || p.MayRunAlone(p.Server(p.target))
 }
 
 // countAcknowledgers counts the replicas that will acknowledge the commits of the new primary.

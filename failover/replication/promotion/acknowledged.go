@@ -51,6 +51,14 @@ func (ch *Choice) refuseLoss() {
 	if ch.Request.Open {
 		start += ". To accept the loss of its transactions instead, set `ignore: true` for the server in `policy.servers`"
 	}
+	if why := ch.WhyAlone(); why != nil && ch.isFirstCheck() {
+		ch.Unread = ch.PrimaryAddr
+		if ch.Primary.Fresh() {
+			start = "Remora ends this when a replica has caught up. See `remora status` if none does"
+		}
+		refuse(why.String(), start)
+		return
+	}
 	change := remedyForUnavailable(ch.Request)
 	if ch.Unread == ch.PrimaryAddr { // a relay log is lost, and only the primary has it all
 		change = start

@@ -73,6 +73,10 @@ var PromotionChecks = []PromotionCheck{
 		if s.Policy.Durability != policy.SemiSync {
 			return "the policy uses asynchronous replication, so commits do not wait for acknowledgements"
 		}
+		if s.MayRunAlone(x.Server) {
+			return fmt.Sprintf("%s will wait for up to %s, or work alone", x.Addr,
+				phrase.Count(s.WaitCount(x.Server), "acknowledgement"))
+		}
 		return fmt.Sprintf("%s will wait for %s", x.Addr, phrase.Count(s.WaitCount(x.Server), "acknowledgement"))
 	}},
 }

@@ -84,7 +84,7 @@ func antiFlap(c *assess.Cluster) *model.Refusal {
 // refuseUnfenced refuses to replace a primary that still answers while a proxy cannot be fenced.
 // Such a primary may not accept read_only, and the failover would wait for that proxy.
 func refuseUnfenced(c *assess.Cluster) []model.Refusal {
-	if c.Policy.Durability == policy.SemiSync && c.Primary.Commits.WaitForever {
+	if c.Policy.Durability == policy.SemiSync && c.Primary.Commits.WaitForever && c.Lowered() == nil {
 		return nil
 	}
 	var list []model.Refusal

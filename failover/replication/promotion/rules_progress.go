@@ -67,6 +67,9 @@ var progressRules = []rule{
 			if x.donor != nil {
 				held = held.With(x.donor.Counted)
 			}
+			if s.Guarantee(nil).Holds && s.DescribeLacking(x.Server, held) == nil { // it lacks only commits that wait
+				return nil
+			}
 			lacks := held.Missing(s.Primary.Executed).Set().Count()
 			missed := time.Duration(min(lacks/FetchRate, 1e6)) * time.Second
 			if x.donor == nil {

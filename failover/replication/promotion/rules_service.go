@@ -89,16 +89,19 @@ var serviceRules = []rule{
 			Meaning: "The new primary would have too few semi-sync replicas. Force lowers the wait count, or turns semi-sync " +
 				"off if no replica can follow. Remora restores it when the replicas return.",
 			Remedy: "Start the missing replicas or the old primary. A cluster needs one replica more than wait_count. " +
-				"If it has fewer, add a replica, or change wait_count or durability in the policy.",
+				"If it has fewer, add a replica, or set `semi_sync.blocked: degrade` in the policy.",
 			Effect: "commits wait only for the replicas that follow SERVER, or for none",
 		},
 		check: "wait count", cost: harmsService,
 		find: func(s *selection, x *Candidate) *reason.Reason {
-			if s.Policy.Durability != policy.SemiSync || s.Request.Open || !x.Fresh() {
+			if s.Policy.Durability != policy.SemiSync || s.Request.Open || !x.Fresh() || s.MayRunAlone(x.Server) {
 				return nil
 			}
 			replicas, behind := s.acknowledging(x)
 			have, want := len(replicas), s.WaitCount(x.Server)
+			if why := x.WhyNeverAlone(); why != nil && s.Degrades() {
+				behind = append(behind, why.String())
+			}
 			return reason.If(have < want, "%s would have too few semi-sync replicas (%d available, %d required)%s",
 				x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 		},

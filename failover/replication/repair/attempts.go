@@ -20,9 +20,12 @@ func IsExhausted(c *assess.Cluster, step model.Step) bool {
 }
 
 // isNeededAnew reports whether a step has no limit, because the need for it comes from outside: the
-// cause of a reconnect can end at any time, and each save is for new errant transactions.
+// cause of a reconnect can end at any time, each save is for new errant transactions, and a replica
+// can leave the primary alone any number of times.
 func isNeededAnew(step model.Step, t *model.Attempt) bool {
-	return step.Reconnect || (step.Kind == model.SaveErrant && !t.Failed())
+	raisesWait := step.Kind == model.SetSemiSync && step.SemiSync.Source
+	recurs := step.Kind == model.SaveErrant || raisesWait
+	return step.Reconnect || step.Kind == model.ProveWait || (recurs && !t.Failed())
 }
 
 // Due reports whether a repair may run now. The wait doubles after each attempt, except for steps
@@ -36,8 +39,10 @@ func Due(c *assess.Cluster, step model.Step) bool {
 	switch {
 	case !step.RetriesForever() && IsExhausted(c, step):
 		return false
+	case step.Limits.LowersWait: // writes wait for it
+		wait = min(wait, time.Second)
 	case isNeededAnew(step, t): // a slow attempt to connect must get the time to succeed
-		wait <<= min(t.Count-1, 3)
+		wait <<= min(max(0, t.Count-1), 3)
 	case !step.RetriesForever():
 		wait <<= min(max(0, t.Count-1), 16)
 	}

@@ -1,7 +1,6 @@
 package repair
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -17,15 +16,26 @@ import (
 // because each reconnects, and then the primary.
 func semiSyncRepairs(c *assess.Cluster) []model.Step {
 	if c.Policy.Durability != policy.SemiSync {
+		if step, isDue := endManagedSemiSync(c); isDue {
+			return []model.Step{step}
+		}
 		return unblockAppliers(c)
+	}
+	isPrimaryInService := c.Primary.Fresh() && c.Primary.IsWritableOrTop() && !c.Primary.IsReplica() &&
+		!c.Primary.IsGroupMember()
+	if isPrimaryInService {
+		for _, next := range []func(*assess.Cluster) (model.Step, bool){lowerWait, proveWait} {
+			if step, isDue := next(c); isDue {
+				return []model.Step{step}
+			}
+		}
 	}
 	if have := c.Unacknowledged(); len(have) > 0 {
 		return []model.Step{{Kind: model.ReleaseCommits, Target: c.PrimaryAddr, Until: c.Primary.Executed.Set(),
 			Reason: fmt.Sprintf("commits on primary %s are waiting for acknowledgements, but the transactions are already on %s",
 				c.PrimaryAddr, topology.JoinAddrs(have))}}
 	}
-	isPrimaryInService := c.Primary.Fresh() && c.Primary.IsWritableOrTop() && !c.Primary.IsReplica()
-	if !c.Policy.SemiSync.Manage || !isPrimaryInService || c.Primary.IsGroupMember() {
+	if !c.Policy.SemiSync.Manage || !isPrimaryInService {
 		return nil
 	}
 	if !c.Primary.Commits.IsEnabled && hasLostConnection(c) {
@@ -70,44 +80,25 @@ func unblockAppliers(c *assess.Cluster) []model.Step {
 }
 
 // sourceAdjustment is the new semi-sync setting of the primary with the reason; nil if it stays. If
-// enough replicas are ready, commits wait for as many as the policy wants. Otherwise
-// `semi_sync.blocked` decides: `wait` never lowers the number, and `degrade` lowers it after
-// commits were blocked for its patience, and raises it with each replica that returns.
+// too few replicas are ready, `semi_sync.blocked` decides: `wait` turns semi-sync on nevertheless,
+// and `degrade` raises the wait count with each replica that returns.
 func sourceAdjustment(c *assess.Cluster) (*model.SemiSyncPlan, string) {
-	have, want, ready := 0, c.WaitCount(c.Primary), len(c.Acknowledgers(c.PrimaryAddr))
+	want, ready := c.WaitCount(c.Primary), len(c.Acknowledgers(c.PrimaryAddr))
 	s := c.Primary.Commits
-	if s.IsEnabled {
-		have = s.Required
-	}
-	attached := min(ready, s.Clients)
 	switch {
-	case !s.IsEnabled && c.IsFirstCatchUp(want):
+	case !s.IsEnabled && c.IsFirstCatchUp(want) && (c.Degrades() || c.Lowered() == nil):
 		return nil, ""
-	case ready >= want && !isBlocked(c):
+	case s.InForce() < want && c.Degrades() && c.Primary.WhyNeverAlone() == nil:
+		return raiseWait(c)
+	case s.InForce() >= want || (ready >= want && !isBlocked(c)):
 		plan := c.SourceSemiSync(want)
 		return plan, fmt.Sprintf("settings on primary %s do not match the policy: %s. Currently, %s",
 			c.PrimaryAddr, c.Primary.Unmet(plan), readyWords(ready))
-	case c.Primary.IsTopServer && !s.IsEnabled: // no client commits there, and its applier would wait
+	case c.Primary.IsTopServer: // no client commits there, and its applier would wait
 		return nil, ""
-	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade && !s.IsEnabled && !mayLackAcknowledgers(c):
-		return c.SourceSemiSync(want), fmt.Sprintf("semi-sync is off on primary %s. Remora is turning it on even though commits "+
-			"may block, because `semi_sync.blocked` is set to `wait`. Currently, %s", c.PrimaryAddr, readyWords(ready))
-	case c.Policy.SemiSync.Blocked != policy.BlockedDegrade:
-		return nil, ""
-	case isBlocked(c) && attached < have &&
-		lastsFor(c, BlockedCode, c.PrimaryAddr) >= c.Policy.SemiSync.DegradeAfter.D():
-		change := cmp.Or(phrase.When(attached > 0, "lowering the semi-sync wait count to %d", attached),
-			"turning off semi-sync")
-		why := fmt.Sprintf("commits on primary %s have been blocked for %s, and `semi_sync.blocked` is set to `degrade`. "+
-			"Remora is %s, so committed transactions may be lost if the primary fails", c.PrimaryAddr, c.Policy.SemiSync.DegradeAfter,
-			change)
-		if attached == 0 {
-			return &model.SemiSyncPlan{}, why
-		}
-		return c.SourceSemiSync(attached), why
-	case have < ready && ready < want:
-		return c.SourceSemiSync(ready),
-			fmt.Sprintf("the semi-sync wait count on primary %s is only %d, but %s", c.PrimaryAddr, have, readyWords(ready))
+	case (!s.IsEnabled || c.Lowered() != nil) && !mayLackAcknowledgers(c):
+		return c.SourceSemiSync(want), fmt.Sprintf("commits on primary %s wait for too few replicas. Remora is changing that "+
+			"even though commits may block, as the policy requires. Currently, %s", c.PrimaryAddr, readyWords(ready))
 	}
 	return nil, ""
 }
@@ -124,33 +115,26 @@ func isNeeded(c *assess.Cluster, r *assess.Server) bool {
 	return r.IsDelayed() && r.IsSemiSyncReplica() && lacksAcknowledgers(c)
 }
 
-// BlockedCode is the finding that must last for semi_sync.degrade_after before `degrade` takes
-// effect.
-const BlockedCode = "PrimarySemiSyncBlocked"
+// The findings about commits that wait, and that would wait. `degrade` counts their time.
+const (
+	BlockedCode   = "PrimarySemiSyncBlocked"
+	WillBlockCode = "NotEnoughValidSemiSyncReplicasStructureWarning"
+)
 
 // BlockedResolution describes what Remora will do about blocked commits.
 func BlockedResolution(c *assess.Cluster) string {
-	rest := c.Policy.SemiSync.DegradeAfter.D() - lastsFor(c, BlockedCode, c.PrimaryAddr)
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
 		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
 			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
 	case !c.Policy.SemiSync.Manage:
 		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
-	case c.Policy.SemiSync.Blocked == policy.BlockedWait:
-		return fmt.Sprintf("writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`%s",
-			phrase.When(c.Traits.ConfirmsOnShutdown,
-				". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful"))
-	case c.RefuseInactive() != nil:
-		return fmt.Sprintf("writes are blocked until replicas return. Remora will not degrade semi-sync, because %s",
-			c.RefuseInactive().Message)
-	case rest > 0:
-		return fmt.Sprintf("Remora will degrade semi-sync in %s so that commits no longer wait for the missing replicas "+
-			"(`semi_sync.blocked` is set to `degrade`)", phrase.Duration(rest))
-	default:
-		return "Remora is about to degrade semi-sync so that commits no longer wait for the missing replicas (`semi_sync.blocked` " +
-			"is set to `degrade`)"
+	case c.Degrades():
+		return describeLowering(c)
 	}
+	return fmt.Sprintf("writes will wait until the replicas return, because `semi_sync.blocked` is set to `wait`%s",
+		phrase.When(c.Traits.ConfirmsOnShutdown,
+			". Do not shut down the primary: during a shutdown, it would report the waiting commits as successful"))
 }
 
 // WhySemiSyncDiffers returns the reason why a replica does not acknowledge what it receives, or

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/standby"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -84,6 +85,9 @@ func (e *Executor) perform(ctx context.Context, step model.Step) error {
 		return fmt.Errorf("%s: the guard has not allowed this step, so nothing was changed", step)
 	}
 	if err := e.recordAcknowledger(ctx, step); err != nil {
+		return err
+	}
+	if err := e.recordLowering(ctx, step); err != nil {
 		return err
 	}
 	if step.Kind == model.Revert {
@@ -240,6 +244,8 @@ func (e *Executor) recordChange(ctx context.Context, step *model.Step, in *model
 type Servers interface {
 	// Do executes a step that changes a server. Repeating a step is harmless.
 	Do(ctx context.Context, step model.Step) error
+	// ProveWait executes a [model.ProveWait] step, and returns [model.WaitProof.Before].
+	ProveWait(ctx context.Context, step model.Step) (gtid.Set, error)
 	// StatementsEnded reports whether a server can still execute a statement of a cancelled step. If
 	// it cannot, ok is true and since is the time from which that is certain; zero if no step was
 	// cancelled.

@@ -65,6 +65,8 @@ func (t *Task) conflictsWith(step model.Step) bool {
 	switch {
 	case t.Step.Key() == step.Key(), t.Step.Kind == model.Clone && step.Kind == model.Clone:
 		return true
+	case step.Kind == model.SetSemiSync && step.Limits.LowersWait: // others may hang in the wait that it ends
+		return t.Step.Target == step.Target && (t.Step.Kind == model.SetSemiSync || t.Step.Kind == model.SetWritable)
 	case t.Step.Kind == model.SetReadOnly && step.Kind == model.SaveErrant:
 		return t.Step.Target == step.Target
 	case t.Step.Kind.Info().LongRunning || step.Kind.Info().LongRunning:

@@ -80,8 +80,10 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 			Properties: cl.Properties, Intent: cl.Intent, Shutdown: cl.Shutdown, Site: cl.Site,
 			Downtime: s.Evidence.Downtimes(cl.Downtimes, now), Rescued: cl.Rescued,
 			Paused: s.Evidence.Paused(state.PauseOf(cluster), now), Observed: state.Observes(cluster),
-			LacksDoubts:  !state.Has(ledger.FeatureDoubts),
-			AwaitsChecks: cl.AwaitsChecks, Promotable: cl.Promotable, EverListed: cl.EverListed},
+			LacksDoubts: !state.Has(ledger.FeatureDoubts),
+
+			LacksLonePrimary: !state.Has(ledger.FeatureLonePrimary),
+			AwaitsChecks:     cl.AwaitsChecks, Promotable: cl.Promotable, EverListed: cl.EverListed},
 		Installation: model.Installation{NeedsProxy: spec.UsesProxy(),
 			HasAllowList: len(s.Config.Current().Discovery.Allow) > 0,
 			LeaseTime:    topology.Duration(s.Evidence.Leases.LeaseTime())},

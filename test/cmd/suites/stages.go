@@ -185,6 +185,7 @@ func longStages(unit []string, seed uint64) []stage {
 		schedules("simulation", "of faults", "TestSchedules", "", 500),
 		schedules("statements", "with the judge of statements", "TestStatements", "", 500),
 		schedules("simulated-sites", "for two sites, with the judge of statements", "TestStatements", "sites", 250),
+		schedules("lone", "with two servers and a lone primary", "TestSchedules", "lone", 250),
 		schedules("guarantee", "with weakened semi-sync, strangers and waived rules", "TestSchedules", "guarantee", 250),
 		schedules("returns", "in which an old primary returns with commits that waited", "TestStatements", "return", 250),
 		{name: "sabotage", about: "the simulation must find each deliberate mistake",

@@ -36,6 +36,7 @@ var (
 	asJSON  = flag.Bool("json", false, "print the results as JSON, and the progress on stderr")
 	show    = flag.Bool("print", false, "print the scenarios instead of running them")
 	soak    = flag.Duration("soak", 0, "run one fleet through everyday events for this time")
+	servers = flag.Int("servers", 3, "the number of servers in a soak")
 	list    = flag.Bool("list", false, "list the actions")
 
 	symptoms   = flag.Bool("symptoms", false, "generate faults of single connections, threads and files, and keep all logs")
@@ -100,7 +101,7 @@ func run(ctx context.Context) (passed bool, err error) {
 
 func selectScenarios() (scenarios []explore.Scenario, err error) {
 	if *soak > 0 {
-		return []explore.Scenario{explore.Soak(*seed, *soak)}, nil
+		return []explore.Scenario{explore.Soak(*seed, *soak, *servers)}, nil
 	}
 	if flag.NArg() == 0 {
 		if *count < 1 || *count > 1e6 {

@@ -7,7 +7,7 @@ steps:
   - expect-finding db0 PrimarySemiSyncBlocked
   - expect-sql db0 SELECT NOT @@rpl_semi_sync_source_enabled
   - expect-writes
-  - expect-finding db0 PolicyMismatch
+  - expect-finding db0 PrimaryAlone
   - and repair replicas
   - expect-sql db0 SELECT @@rpl_semi_sync_source_enabled
   - expect-replica replicas
