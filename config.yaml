@@ -496,11 +496,11 @@ policy:
     manage: true
     # After this time a commit continues without an acknowledgement, and can be lost.
     timeout: infinite
-    # If too few replicas acknowledge, `wait` lets writes wait. With `degrade`, writes continue and
-    # can be lost.
+    # If too few replicas acknowledge, `wait` lets writes wait. With `degrade`, the primary works
+    # alone: its commits exist only once, and Remora does not replace it until a replica has them.
     blocked: wait
-    # With `degrade`, writes first wait this long.
-    degrade_after: 10s
+    # With `degrade`, writes first wait this long. For a replica that runs, they wait at least 5 s.
+    degrade_after: 2s
   # Before Remora promotes or moves a server, `strict` compares all transactions, `last_executed`
   # only the last position, and `declarative` nothing. The last two can lose data without a notice.
   gtid: strict

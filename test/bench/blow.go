@@ -88,8 +88,12 @@ func blows() []Measurement {
 			}
 			return func() error { return dead.Start(ctx) }, errors.Join(dead.Kill(), p.Kill())
 		}}
+	crashOfTwo := crash
+	crashOfTwo.fleet = withTwoServers
 	return []Measurement{
 		{Name: "kill", About: "SIGKILL to the primary", Times: 30, Run: crash.run},
+		{Name: "two-kill", About: "SIGKILL to the primary of two servers", Times: 10, Run: crashOfTwo.run},
+		{Name: "two-kill-replica", About: "SIGKILL to the replica of two servers", Times: 10, Run: killOnlyReplica},
 		{Name: "kill-lagging", About: "SIGKILL to the primary while the replicas have slow commits and half a second of lag",
 			Times: 10, Run: blow{writers: 16, prepare: delayReplicas, strike: sigkill}.run},
 		{Name: "freeze", About: "SIGSTOP to the primary: its connections stay open and answer nothing", Times: 10,

@@ -36,7 +36,7 @@ func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	}
 
 	awaitStatus(fleet.Cluster, "working replicas without a delay")
-	remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster).want(t, 3, "durability: async")
+	remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster).want(t, 3, "semi_sync.blocked: degrade")
 	must(t, f.DB.Servers[2].Exec(ctx, "START REPLICA"))
 	awaitStatus(fleet.Cluster, "ready, without loss")
 	if seen := load.Window(began, time.Now()); len(seen.Failures) > 0 {

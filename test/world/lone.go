@@ -61,6 +61,7 @@ func (a acts) ProveWait(ctx context.Context, step model.Step) (gtid.Set, error) 
 		return gtid.Set{}, err
 	}
 	w := a.p.node.w
+	w.event("%s: %s", a.p.node.name, step)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.server(step.Target)
@@ -68,7 +69,6 @@ func (a acts) ProveWait(ctx context.Context, step model.Step) (gtid.Set, error) 
 	if now := s.state().SemiSync; !s.accepts() || !now.SourceActive || now.WaitCount < step.SemiSync.WaitCount {
 		return gtid.Set{}, errors.New("commits do not wait")
 	}
-	w.event("%s: %s done", a.p.node.name, step)
 	if w.options.MySQL {
 		return mysqlSet(s.log), nil
 	}

@@ -1,6 +1,6 @@
 // The row of tiles at the top of a page: one colour and a few words for each question.
 import type { ComponentChildren, JSX } from 'preact';
-import { duration, seconds } from './format';
+import { duration, exact, seconds } from './format';
 import { proxyState } from './map';
 import { serverState } from './server';
 import type { ClusterStatus as Cluster } from './types';
@@ -103,7 +103,15 @@ function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }
   );
 }
 
-function Durability({ cluster: { durability, servers, readiness } }: { cluster: Cluster }): JSX.Element {
+function Durability({ cluster }: { cluster: Cluster }): JSX.Element {
+  const { durability, servers, readiness } = cluster;
+  if (cluster.alone_since) {
+    return (
+      <Tile label="Durability" tone="warn" value="Alone">
+        Commits since {exact(cluster.alone_since)} may exist only on the primary.
+      </Tile>
+    );
+  }
   const count = (servers ?? []).filter(({ acknowledges }) => acknowledges).length;
   const who =
     ['No replica is known to acknowledge', 'One replica acknowledges'][count] ?? `${count} replicas acknowledge`;

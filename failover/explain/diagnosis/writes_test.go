@@ -84,7 +84,7 @@ func TestWrites(t *testing.T) {
 			model.WritesImpossible, "Waiting does not lose data", "resume"},
 		"paused, degrade": {blocked(scene.Primary("a").Replica("b").SemiSync(1).Kill("b").Paused(0).
 			Policy(func(p *policy.Policy) { p.SemiSync.Blocked = policy.BlockedDegrade })),
-			model.WritesImpossible, "degrade semi-sync, because cluster main is paused by ann", "start_server b:3306"},
+			model.WritesImpossible, "the missing replicas, because cluster main is paused by ann", "start_server b:3306"},
 		"only the heartbeat waits": {blocked(three().SemiSync(1).Kill("b", "c")).
 			Change("a", func(st *topology.State) { st.BinlogFilters, st.SemiSync.Waiting = "binlog_ignore_db=lab", 1 }),
 			model.WritesUnknown, "are not affected", "start_server b:3306 c:3306"},

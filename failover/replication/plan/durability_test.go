@@ -164,8 +164,9 @@ func TestWhatPreventsTheDurabilityFence(t *testing.T) {
 		{"it was read before it became primary", nil, []string{"b", "c"}, func(b *scene.Builder) {
 			b.Inst("a").ReadAt = scene.Noon.Add(-2 * time.Hour)
 		}, "its semi-sync settings are unknown"},
-		{"it may be degraded", func(b *scene.Builder) { b.Case.Policy.SemiSync.Blocked = policy.BlockedDegrade },
-			[]string{"b", "c"}, nil, "Remora may have lowered its semi-sync wait count"},
+		{"it may be degraded", func(b *scene.Builder) {
+			b.Case.Policy.SemiSync.Blocked, b.Case.LacksLonePrimary = policy.BlockedDegrade, true
+		}, []string{"b", "c"}, nil, "Remora may have lowered its semi-sync wait count"},
 		{"the proxy is heard", nil, []string{"b", "c"}, func(b *scene.Builder) { b.ProxyOf("s2").Silent = false },
 			"ProxySQL on s2 must first stop"},
 		{"and does not acknowledge for long", nil, []string{"b", "c"}, func(b *scene.Builder) {

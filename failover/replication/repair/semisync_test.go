@@ -156,12 +156,12 @@ func TestABlockedPrimaryIsResolvedAsThePolicySays(t *testing.T) {
 		b                 *scene.Builder
 	}{
 		{"wait", "", "writes will wait until the replicas return", scene.BlockedFor(time.Hour, policy.BlockedWait, "b", "c")},
-		{"degrade waits first", "", "Remora will degrade semi-sync in 1.0 s",
+		{"degrade waits first", "", "without the missing replicas in 1.0 s",
 			scene.BlockedFor(patience-time.Second, policy.BlockedDegrade, "b", "c")},
-		{"degrade", "set semi-sync on a:3306 (off)", "Remora is about to degrade semi-sync",
+		{"degrade", "set semi-sync on a:3306 (off)", "Remora is about to let commits continue",
 			scene.BlockedFor(patience, policy.BlockedDegrade, "b", "c")},
 		{"degrade to the number of connected replicas", "set semi-sync on a:3306 (wait for 1)",
-			"Remora is about to degrade semi-sync",
+			"Remora is about to let commits continue",
 			scene.WithWaitCount(2, scene.BlockedFor(patience, policy.BlockedDegrade, "b"))},
 		{"the policy does not manage semi-sync", "", "does not manage", scene.BlockedFor(patience, policy.BlockedDegrade,
 			"b", "c").Policy(func(p *policy.Policy) { p.SemiSync.Manage = false })},

@@ -11,7 +11,7 @@ remora_proxysql_user: admin
 # The address at which the other nodes reach this one.
 remora_address: "{{ ansible_host | default(inventory_hostname) }}"
 # Further options of `remora init`, such as [--ca, /etc/mysql/ca.pem]. The durability is
-# semi_sync, which needs two replicas. To accept losses instead, add [--durability, async].
+# semi_sync. With two servers, add [--blocked, degrade]; see docs/decide/servers.md.
 remora_init_options: []
 # True lets Remora fail over. Stop any other failover tool first.
 remora_manage: false
