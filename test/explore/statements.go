@@ -50,6 +50,7 @@ var truths = []struct{ actions, causes, effects string }{
 	{"shift-clock flush purge-logs revoke write-directly consume-with-acks privileged-tool sync-proxies failover pause " +
 		"release close-proxy drain change-policy downtime", "", ""},
 	{"dump online-schema-change table-checksum slow-alter hot-rows", "", "lock schema_change"},
+	{judgeAction, "", "stopped_by_person"},
 	{"rotate-password", "", "login_refused"},
 	{"switchover switchover-to expect-switchover expect-command follow-advice", "", "connection_refused stopped_by_person"},
 }
