@@ -62,6 +62,18 @@ groups:
             `remora recovery ack {{ $labels.cluster }}` ends this alert.
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
 
+      # A reboot of the replica takes less. With last_over_time, a change of the leader does not end the alert.
+      - alert: RemoraPrimaryAlone
+        expr: >-
+          time() - max by (job, cluster) (last_over_time(remora_cluster_primary_alone_since_timestamp_seconds[1m])) > 600
+        labels: {severity: critical}
+        annotations:
+          summary: "The primary of {{ $labels.cluster }} has been alone for {{ $value | humanizeDuration }}"
+          description: >-
+            Its commits since then exist only once, and no failover is possible.
+            `remora status {{ $labels.cluster }}` shows how to bring a replica back.
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/decide/servers.md#a-lone-primary
+
       # A pause without an end is easily forgotten. With last_over_time, the four hours do not begin
       # again when the leader changes.
       - alert: RemoraPaused

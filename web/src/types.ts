@@ -3756,6 +3756,12 @@ export interface components {
             failover: string;
             /** @description Durability is the durability setting of the policy. */
             durability: string;
+            /**
+             * Format: date-time
+             * @description AloneSince is since when the commits of the primary may exist only once. It is omitted unless the
+             *     primary is alone.
+             */
+            alone_since?: string;
             /** @description Readiness is the result of the last preflight of a failover. */
             readiness: components["schemas"]["Readiness"];
             failover_blockers: components["schemas"]["Refusal"][] | null;
@@ -4443,6 +4449,8 @@ export interface components {
             consumers?: string[];
             /** @description LacksDoubts is true until the data format of the fleet can store doubts. */
             lacks_doubts?: boolean;
+            /** @description LacksLonePrimary is true until it can store a [LoweredWait]. */
+            lacks_lone_primary?: boolean;
             /** @description Last is the last ended recovery that had started. */
             last?: components["schemas"]["Recovery"];
             /** @description Stopped is a failover after Last that a hook stopped before it started. */
@@ -4733,6 +4741,23 @@ export interface components {
             is_unacknowledged?: boolean;
             /** @description IsDoubt is true if the tables of the new primary may lack what its history has. */
             is_doubt?: boolean;
+        };
+        /** @description LoweredWait records that a primary may have confirmed commits with fewer acknowledgements than the policy asks for. */
+        LoweredWait: {
+            /**
+             * @description WaitCount is the lowest number of acknowledgements of such a commit. With 0, the primary is
+             *     alone.
+             */
+            wait_count: number;
+            /**
+             * Format: date-time
+             * @description Since is when the primary began to wait for that number.
+             */
+            since: string;
+            /** @description Epoch is that of the last lowering. */
+            epoch?: number;
+            /** @description Proof is set when commits wait for more replicas again. */
+            proof?: components["schemas"]["WaitProof"];
         };
         /** @description ManageChange is one change in a proxy or on a server. */
         ManageChange: {
@@ -6307,6 +6332,8 @@ export interface components {
              *     have data, and not be another one than the cluster knows there.
              */
             is_member?: boolean;
+            /** @description IsWritable is true if the server accepts writes, as a primary does. It needs a login. */
+            is_writable?: boolean;
             /** @description Related are the source and the replicas that the server names after a login. */
             related?: string[];
         };
@@ -6336,6 +6363,10 @@ export interface components {
              *     for them, but has no guarantee without their transactions.
              */
             excluded?: components["schemas"]["OutsideAcks"];
+            /** @description Lowered is set if the primary may have confirmed commits with too few acknowledgements. */
+            lowered?: components["schemas"]["LoweredWait"];
+            /** @description HasManagedSemiSync is true if the primary has its semi-sync from the policy, and not from a person. */
+            has_managed_semi_sync?: boolean;
             /**
              * @description WasDetached is true if a promotion has removed the sources of the primary. A server does not
              *     sync that to disk, so a source can return after a power failure.
@@ -7648,6 +7679,8 @@ export interface components {
             replica_enabled: boolean;
             /** @description ReplicaActive is true if the replica acknowledges transactions now. */
             replica_active: boolean;
+            /** @description StartsAsReplica is true if MariaDB has started with init-rpl-role=SLAVE. */
+            starts_as_replica?: boolean;
             /** @description NoSource is true if MySQL has not loaded the semi-sync plugin for sources. */
             no_source?: boolean;
             /** @description NoReplica is true if MySQL has not loaded the plugin for replicas. */
@@ -8211,6 +8244,15 @@ export interface components {
              */
             unchanged_since?: string;
         };
+        /** @description WaitProof shows from where on the commits of a primary have waited for a number of replicas. */
+        WaitProof: {
+            /** @description Epoch is that of the lowering that it ends. */
+            epoch?: number;
+            /** @description WaitCount is the number of replicas. */
+            wait_count: number;
+            /** @description Before contains all commits that may have waited for fewer. */
+            before: string;
+        };
         /** @description Waived are the codes of the rules that a command has listed and a person has confirmed. */
         Waived: string[];
         /** @description Watch describes a replica that Remora is not changing. */
@@ -8355,6 +8397,7 @@ export type Login = components['schemas']['Login'];
 export type Loss = components['schemas']['Loss'];
 export type LossNotice = components['schemas']['LossNotice'];
 export type LostPart = components['schemas']['LostPart'];
+export type LoweredWait = components['schemas']['LoweredWait'];
 export type ManageChange = components['schemas']['ManageChange'];
 export type ManageReply = components['schemas']['ManageReply'];
 export type ManageRequest = components['schemas']['ManageRequest'];
@@ -8513,6 +8556,7 @@ export type UpgradeReply = components['schemas']['UpgradeReply'];
 export type UpgradeRequest = components['schemas']['UpgradeRequest'];
 export type Upstream = components['schemas']['Upstream'];
 export type UpstreamReading = components['schemas']['UpstreamReading'];
+export type WaitProof = components['schemas']['WaitProof'];
 export type Waived = components['schemas']['Waived'];
 export type Watch = components['schemas']['Watch'];
 export type WritableReply = components['schemas']['WritableReply'];
