@@ -121,8 +121,8 @@ type ClusterStatus struct {
 	Failover policy.FailoverMode `json:"failover"`
 	// Durability is the durability setting of the policy.
 	Durability policy.Durability `json:"durability"`
-	// AloneSince is since when the commits of the primary may exist only once. It is omitted unless the
-	// primary is alone.
+	// AloneSince is since when the commits of the primary may exist only once. It is omitted unless
+	// the primary is alone.
 	AloneSince time.Time `json:"alone_since,omitzero"`
 	// Readiness is the result of the last preflight of a failover.
 	Readiness model.Readiness `json:"readiness"`

@@ -131,7 +131,7 @@ func (a *app) fileAndFleet(ctx context.Context, f *fleet, args []string) (map[st
 func (f *fleet) configWithDefaults(ctx context.Context) (api.Config, error) {
 	current, err := api.GetConfig.Send(ctx, f.ask("read the fleet's configuration"))
 	if err == nil && current.Defaults.Mode == "" {
-		err = errors.New("the sidecar runs Remora c39fbaf1 or older, which this command cannot use; see CHANGELOG.md")
+		err = errors.New("the sidecar runs Remora c39fbaf1 or older, which this command cannot use; see docs/start/upgrade.md")
 	}
 	return current, err
 }

@@ -170,7 +170,6 @@ func (t *Attempt) Failed() bool { return t != nil && t.Error != "" }
 // durable, and release blocked writes that must not wait.
 func (s Step) RetriesForever() bool {
 	disablesSemiSync := s.Kind == SetSemiSync && s.SemiSync != nil && *s.SemiSync == (SemiSyncPlan{})
-	blocksWrites := s.BlocksWrites && s.Retry == NoRetry
-	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || blocksWrites || disablesSemiSync ||
-		s.Limits.LowersWait
+	releasesWrites := (s.BlocksWrites && s.Retry == NoRetry) || disablesSemiSync || s.Limits.LowersWait
+	return s.Kind == SetReadOnly || s.Kind == RestoreSyncing || releasesWrites
 }

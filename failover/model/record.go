@@ -37,7 +37,8 @@ type Record struct {
 	Excluded OutsideAcks `json:"excluded,omitzero"`
 	// Lowered is set if the primary may have confirmed commits with too few acknowledgements.
 	Lowered *LoweredWait `json:"lowered,omitzero" feature:"lone_primary"`
-	// HasManagedSemiSync is true if the primary has its semi-sync from the policy, and not from a person.
+	// HasManagedSemiSync is true if the primary has its semi-sync from the policy, and not from a
+	// person.
 	HasManagedSemiSync bool `json:"has_managed_semi_sync,omitzero" feature:"lone_primary"`
 	// WasDetached is true if a promotion has removed the sources of the primary. A server does not
 	// sync that to disk, so a source can return after a power failure.

@@ -37,7 +37,7 @@ func CheckPeer(node string, format int) error {
 		return nil
 	}
 	return fmt.Errorf("%.100s runs Remora %s or older, which cannot run in one fleet with this version; "+
-		"upgrade Remora on that node, see CHANGELOG.md", node, Format1Program)
+		"upgrade Remora on that node, see docs/start/upgrade.md", node, Format1Program)
 }
 
 // Upgrade raises the format version of the fleet. Older binaries cannot read the ledger afterwards.

@@ -25,7 +25,7 @@ type DataCheck struct {
 // stopTogether is the step for the data of a release that cannot run beside this one.
 func stopTogether(release string, isRunning bool) DataCheck {
 	step := "the data are those of Remora " + release + ", which cannot run in one fleet with " +
-		"this version. Stop the sidecars on all nodes before you start this version on any of them; see CHANGELOG.md"
+		"this version. Stop the sidecars on all nodes before you start this version on any of them; see docs/start/upgrade.md"
 	if isRunning {
 		return DataCheck{Error: step}
 	}

@@ -30,7 +30,8 @@ var everyday = []choice{
 const healingTime = 90 * time.Second
 
 // Soak returns a scenario that runs one fleet through everyday events for a time. One event in five
-// overlaps another, and one in forty lasts for minutes. Two servers get `semi_sync.blocked: degrade`.
+// overlaps another, and one in forty lasts for minutes. Two servers get `semi_sync.blocked:
+// degrade`.
 func Soak(seed uint64, length time.Duration, servers int) Scenario {
 	random := rand.New(rand.NewPCG(seed, 0))
 	draw := func() Step {
@@ -221,8 +222,8 @@ func (h *history) describeLoneTime() string {
 		total.Seconds(), longest.Seconds())
 }
 
-// describeFailovers counts the failovers that the ledger still has, and those of a primary without a
-// fault.
+// describeFailovers counts the failovers that the ledger still has, and those of a primary without
+// a fault.
 func (h *history) describeFailovers(records []record) string {
 	all, needless := 0, 0
 	for _, x := range records {

@@ -32,7 +32,8 @@ func TracingAvailable() error {
 	return err
 }
 
-// BusyThreads returns the IDs of the threads that run at least once in a period, in ascending order.
+// BusyThreads returns the IDs of the threads that run at least once in a period, in ascending
+// order.
 func (p *Process) BusyThreads(period time.Duration) (ids []int) {
 	before := p.threadTimes()
 	time.Sleep(period)

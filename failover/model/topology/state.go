@@ -443,8 +443,8 @@ func (s *State) MajorVersion() (major, minor int) {
 	return major, minor
 }
 
-// TruncatesAsSemiSyncReplica reports whether this release of MariaDB drops unacknowledged commits in
-// a crash recovery if it starts with rpl_semi_sync_slave_enabled (MDEV-33465).
+// TruncatesAsSemiSyncReplica reports whether this release of MariaDB drops unacknowledged commits
+// in a crash recovery if it starts with rpl_semi_sync_slave_enabled (MDEV-33465).
 func (s *State) TruncatesAsSemiSyncReplica() bool {
 	var v [3]int
 	_, _ = fmt.Sscanf(s.Version, "%d.%d.%d", &v[0], &v[1], &v[2]) // missing parts are 0

@@ -224,6 +224,8 @@ func decideNoRoute(c *assess.Cluster) model.Decision {
 // usesOwnSemiSync reports whether a person has enabled semi-sync on the primary, although the
 // policy does not require it. That stays true while Remora has disabled it.
 func usesOwnSemiSync(c *assess.Cluster) bool {
-	return c.Policy.Durability != policy.SemiSync && c.Primary != nil && !c.Primary.Record.HasManagedSemiSync &&
-		(c.Primary.Commits.IsEnabled || c.Primary.Record.Undo.Has(model.DisabledSemiSync))
+	if c.Policy.Durability == policy.SemiSync || c.Primary == nil || c.Primary.Record.HasManagedSemiSync {
+		return false
+	}
+	return c.Primary.Commits.IsEnabled || c.Primary.Record.Undo.Has(model.DisabledSemiSync)
 }

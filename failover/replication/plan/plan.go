@@ -190,9 +190,9 @@ func (p *Planner) followBeside(to *assess.Server) []model.Step {
 	return steps
 }
 
-// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. If the policy
-// or an operator accepts that too few replicas follow it, it waits for as many as there are, so that
-// it can commit. So does a primary with durability: async, which uses its own settings.
+// primarySemiSync is the semi-sync setting of the new primary; nil leaves it as it is. If the
+// policy or an operator accepts that too few replicas follow it, it waits for as many as there are,
+// so that it can commit. So does a primary with durability: async, which uses its own settings.
 func (p *Planner) primarySemiSync(to *assess.Server) *model.SemiSyncPlan {
 	others := p.countAcknowledgers(to)
 	switch {
