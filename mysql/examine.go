@@ -12,6 +12,8 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
+	conditions "github.com/remora-ha/remora/failover/model/condition"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/accounts"
@@ -22,7 +24,7 @@ import (
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
-// examined are the variables that the doctor needs. No server has all of them.
+// examined are the variables that each test of a server reads. No server has all of them.
 var examined = []string{
 	"read_only", "super_read_only", "binlog_row_image", "sync_binlog", "innodb_flush_log_at_trx_commit",
 	"innodb_flush_method",
@@ -117,8 +119,8 @@ func (e *examiner) examine(ctx context.Context) error {
 		e.found.ReadErrors = append(e.found.ReadErrors, missing)
 	}
 	for _, look := range []func(context.Context, *dialect.Reading) error{
-		e.variables, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events, e.encryption, e.clock,
-		e.askConditions, e.sequences, e.programs, e.irreversibleTables,
+		e.allVariables, e.timeZone, e.origins, e.account, e.logIn, e.replicationAccount, e.plugins, e.events,
+		e.encryption, e.clock, e.askConditions, e.sequences, e.programs, e.irreversibleTables,
 	} {
 		if err := look(ctx, r); err != nil {
 			return err
@@ -156,10 +158,32 @@ func (e *examiner) query(ctx context.Context, what, needs, query string) (res sq
 	return res, true, nil
 }
 
+// variables reads those that the conditions of the promises need.
 func (e *examiner) variables(ctx context.Context, _ *dialect.Reading) error {
-	res, _, err := e.query(ctx, "variables", "USAGE",
-		"SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+xslices.Join(examined, ",", sqltext.Quote)+")")
+	names := xslices.Join(slices.Concat(examined, conditions.ResultSettings), ",", sqltext.Quote)
+	res, _, err := e.query(ctx, "variables", "USAGE", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ("+names+")")
 	e.found.Variables = res.Pairs()
+	return err
+}
+
+func (e *examiner) allVariables(ctx context.Context, _ *dialect.Reading) error {
+	res, _, err := e.query(ctx, "variables", "USAGE", "SHOW GLOBAL VARIABLES")
+	e.found.Variables = res.Pairs()
+	return err
+}
+
+// timeZone adds [conditions.TimeZoneOffsets] to the variables.
+func (e *examiner) timeZone(ctx context.Context, _ *dialect.Reading) error {
+	const offset = "TIME_FORMAT(TIMEDIFF(CONVERT_TZ('2026-%[1]s-15 00:00:00', '+00:00', @@GLOBAL.time_zone), " +
+		"CAST('2026-%[1]s-15' AS DATETIME)), '%%H:%%i')"
+	res, _, err := e.query(ctx, "time zone", "USAGE",
+		fmt.Sprintf("SELECT %s AS january, %s AS july", fmt.Sprintf(offset, "01"), fmt.Sprintf(offset, "07")))
+	if row := res.First(); row["january"] != "" {
+		offsets := slices.Compact([]string{row["january"], row["july"]})
+		e.found.Variables[conditions.TimeZoneOffsets] = xslices.Join(offsets, " and ", func(offset string) string {
+			return phrase.When(!strings.HasPrefix(offset, "-"), "+") + offset
+		})
+	}
 	return err
 }
 

@@ -59,7 +59,7 @@ func (a *actor) readSetup(ctx context.Context, r *dialect.Reading) model.ServerS
 		return model.ServerSetup{}
 	}
 	e := &examiner{actor: a, found: &doctor.Server{Channels: channelFacts(r, nil)}}
-	if e.variables(ctx, r) != nil || e.origins(ctx, r) != nil {
+	if e.variables(ctx, r) != nil || e.timeZone(ctx, r) != nil || e.origins(ctx, r) != nil {
 		return model.ServerSetup{}
 	}
 	e.conditions(ctx, r, false)

@@ -33,6 +33,9 @@ type listedTable struct{ database, table string }
 
 func (t listedTable) String() string { return t.database + "." + t.table }
 
+// key is the name in lower case, because servers can differ in lower_case_table_names.
+func (t listedTable) key() string { return strings.ToLower(t.String()) }
+
 // listTables returns the tables of applications that meet a further condition, sorted. Without a
 // condition, MariaDB opens no file. The server hides tables without an error, unless the account
 // may read all of them.
@@ -60,13 +63,13 @@ func (a *actor) listTables(ctx context.Context, condition string) ([]listedTable
 	return tables, nil
 }
 
-// tableSet has names in lower case, because servers can differ in lower_case_table_names.
+// tableSet has tables by their keys.
 type tableSet map[string]listedTable
 
 func newTableSet(tables []listedTable) tableSet {
 	set := make(tableSet, len(tables))
 	for _, t := range tables {
-		set[strings.ToLower(t.String())] = t
+		set[t.key()] = t
 	}
 	return set
 }
@@ -75,7 +78,7 @@ func (set tableSet) has(name string) bool { return set[strings.ToLower(name)] !=
 
 func (set tableSet) lacks(t listedTable) bool { return !set.has(t.String()) }
 
-// FindMissingTables compares the names of the tables of replicas with those of the primary.
+// FindMissingTables compares the tables of replicas with those of the primary.
 //
 // The GTIDs of busy servers are never equal. So a table counts as missing only if the primary has
 // had it from before a GTID position until after the replica was listed beyond that position.
@@ -83,6 +86,9 @@ func (s *Servers) FindMissingTables(ctx context.Context, q *model.TableQuestion)
 	x, found := nameComparison{servers: s, TableQuestion: q}, model.TableNames{Primary: q.Primary, Former: q.Former}
 	var tables []listedTable
 	var executed gtid.Set
+	if !q.OnlyNames && len(q.Replicas) > 0 {
+		x.readDefinitions(ctx, &found)
+	}
 	err := x.onPrimary(ctx, func(ctx context.Context, a *actor) (err error) {
 		began := time.Now()
 		tables, err = a.listTables(ctx, "")
@@ -108,7 +114,13 @@ func (s *Servers) FindMissingTables(ctx context.Context, q *model.TableQuestion)
 	var running sync.WaitGroup
 	for n := range q.Replicas {
 		result := &found.Servers[n+1]
-		running.Go(func() { result.Error = errorText(x.compare(ctx, result, tables, executed)) })
+		running.Go(func() {
+			err := x.compare(ctx, result, tables, executed)
+			if err == nil && result.IsCompared && x.definitions != nil {
+				err = x.compareDefinitions(ctx, result, tables, executed)
+			}
+			result.Error = errorText(err)
+		})
 	}
 	running.Wait()
 	return found
@@ -127,6 +139,8 @@ type nameComparison struct {
 	servers   *Servers
 	ofPrimary tableSet
 	listedAt  time.Time // not after the beginning of that listing
+	// definitions are those of the primary; nil if they are not compared.
+	definitions definitions
 }
 
 func (x nameComparison) onPrimary(ctx context.Context, read func(context.Context, *actor) error) error {
@@ -143,7 +157,13 @@ func (x nameComparison) compare(ctx context.Context, result *model.ServerTables,
 	}
 	suspects := xslices.Filter(tables, has.lacks)
 	examined := suspects[:min(len(suspects), mostSuspects)]
-	missing, isProved, err := x.prove(ctx, result.Server, examined)
+	missing, isProved, err := x.prove(ctx, examined, "", func(executed gtid.Set) (func(listedTable) bool, error) {
+		has, err := x.listAfter(ctx, result.Server, executed)
+		if has == nil {
+			return nil, err
+		}
+		return has.lacks, nil
+	})
 	if !isProved {
 		return err
 	}
@@ -156,9 +176,13 @@ func (x nameComparison) compare(ctx context.Context, result *model.ServerTables,
 	return err
 }
 
-// prove returns the suspects whose absence on a replica no replicated statement explains. isProved
-// is false after an error, or if the replica does not catch up.
-func (x nameComparison) prove(ctx context.Context, replica topology.Addr, suspects []listedTable) (missing []listedTable,
+// A recheck examines a replica again when it has executed some transactions, and returns which
+// tables still differ. That is nil after an error, or if the replica does not catch up.
+type recheck func(executed gtid.Set) (differs func(listedTable) bool, err error)
+
+// prove returns the suspects that meet a condition, and whose difference on a replica no replicated
+// statement explains. isProved is false if the recheck has no result.
+func (x nameComparison) prove(ctx context.Context, suspects []listedTable, condition string, again recheck) (proved []listedTable,
 	isProved bool, err error) {
 	if len(suspects) == 0 {
 		return nil, true, nil
@@ -173,7 +197,7 @@ func (x nameComparison) prove(ctx context.Context, replica topology.Addr, suspec
 			return err
 		}
 		// MariaDB lists a table before it has logged its creation. This query waits for that statement.
-		if suspects, err = a.createdBefore(ctx, suspects, began); err == nil {
+		if suspects, err = a.createdBefore(ctx, suspects, began, condition); err == nil {
 			executed, err = a.executed(ctx)
 		}
 		return err
@@ -181,20 +205,34 @@ func (x nameComparison) prove(ctx context.Context, replica topology.Addr, suspec
 	if err != nil {
 		return nil, false, err
 	}
-	has, err := x.listAfter(ctx, replica, executed)
-	if has == nil {
+	differs, err := again(executed)
+	if differs == nil || err != nil {
 		return nil, false, err
 	}
 	err = x.onPrimary(ctx, func(ctx context.Context, a *actor) (err error) {
-		missing, err = a.createdBefore(ctx, xslices.Filter(suspects, has.lacks), began)
+		proved, err = a.createdBefore(ctx, xslices.Filter(suspects, differs), began, condition)
 		return err
 	})
-	return missing, err == nil, err
+	return proved, err == nil, err
 }
 
 // listAfter lists the tables of a replica when it has executed some transactions. The set is nil
 // after an error, or if that takes longer than the question allows.
 func (x nameComparison) listAfter(ctx context.Context, replica topology.Addr, executed gtid.Set) (has tableSet, err error) {
+	_, err = x.after(ctx, replica, executed, func(ctx context.Context, a *actor) error {
+		tables, err := a.listTables(ctx, "")
+		if err == nil {
+			has = newTableSet(tables)
+		}
+		return err
+	})
+	return has, err
+}
+
+// after reads a replica when it has executed some transactions. wasRead is false after an error, or
+// if that takes longer than the question allows.
+func (x nameComparison) after(ctx context.Context, replica topology.Addr, executed gtid.Set,
+	read func(context.Context, *actor) error) (wasRead bool, err error) {
 	deadline := time.Now().Add(x.Patience)
 	ctx, cancel := context.WithDeadline(ctx, deadline.Add(listingTime))
 	defer cancel()
@@ -206,17 +244,14 @@ func (x nameComparison) listAfter(ctx context.Context, replica topology.Addr, ex
 			case now.Contains(executed.Heads()):
 				ctx, cancel := context.WithTimeout(ctx, listingTime)
 				defer cancel()
-				tables, err := a.listTables(ctx, "")
-				if err == nil {
-					has = newTableSet(tables)
-				}
-				return err
+				wasRead = true
+				return read(ctx, a)
 			case time.Now().After(deadline) || !async.Sleep(ctx, catchUpPoll):
 				return nil
 			}
 		}
 	})
-	return has, err
+	return wasRead && err == nil, err
 }
 
 func (a *actor) unixTime(ctx context.Context) (int, error) {
@@ -235,13 +270,14 @@ func (a *actor) executed(ctx context.Context) (gtid.Set, error) {
 	return r.State.Executed, nil
 }
 
-// createdBefore returns the tables that exist, and were created before a Unix time. MariaDB stores
-// no time for a view.
-func (a *actor) createdBefore(ctx context.Context, tables []listedTable, unixTime int) (old []listedTable, err error) {
+// createdBefore returns the tables that exist, meet a further condition, and were created or last
+// altered before a Unix time. MariaDB stores no time for a view.
+func (a *actor) createdBefore(ctx context.Context, tables []listedTable, unixTime int, condition string) (old []listedTable,
+	err error) {
 	for _, t := range tables {
 		query := fmt.Sprintf("SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s AND "+
-			"(UNIX_TIMESTAMP(CREATE_TIME) < %d OR (CREATE_TIME IS NULL AND TABLE_TYPE = 'VIEW'))",
-			sqltext.Quote(t.database), sqltext.Quote(t.table), unixTime)
+			"(UNIX_TIMESTAMP(CREATE_TIME) < %d OR (CREATE_TIME IS NULL AND TABLE_TYPE = 'VIEW'))%s",
+			sqltext.Quote(t.database), sqltext.Quote(t.table), unixTime, condition)
 		rows, err := a.session.QueryOne(ctx, a.session.Limited(ctx, query))
 		if err != nil {
 			return nil, a.fail(sqltext.Plain("age of a table"), err)

@@ -5,7 +5,6 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/remora-ha/remora/failover/model"
@@ -17,7 +16,7 @@ import (
 
 var tableSeed = maphash.MakeSeed()
 
-func (t listedTable) hash() uint64 { return maphash.String(tableSeed, strings.ToLower(t.String())) }
+func (t listedTable) hash() uint64 { return maphash.String(tableSeed, t.key()) }
 
 // findLeft returns the tables of the former primary that a replica has, and that the primary lacks.
 // Other tables of a replica may be its own.
@@ -46,7 +45,7 @@ func (x nameComparison) findLeft(ctx context.Context, replica topology.Addr, has
 	err = x.servers.as(ctx, opExamine, replica, func(ctx context.Context, a *actor) error {
 		now, err := a.unixTime(ctx)
 		if err == nil {
-			left, err = a.createdBefore(ctx, x.leftOf(has), now-int(time.Since(x.listedAt).Seconds())-1)
+			left, err = a.createdBefore(ctx, x.leftOf(has), now-int(time.Since(x.listedAt).Seconds())-1, "")
 		}
 		return err
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// This is the one table of the conditions on which promises 1, 4 and 16 of
+// This is the one table of the conditions on which promises 1, 4, 15 and 16 of
 // docs/internals/guarantees.md depend. The readiness, a failover, the doctor and `remora cluster
 // manage` all take their answer from it.
 //
@@ -66,10 +66,11 @@ type Condition struct {
 }
 
 const (
-	lostInCrash = "a crash can lose acknowledged rows"
-	notCopied   = "a new primary can lack acknowledged rows"
-	strayWrites = "writes can go to a server that is not the primary"
-	runTwice    = "a write can be executed twice"
+	lostInCrash  = "a crash can lose acknowledged rows"
+	notCopied    = "a new primary can lack acknowledged rows"
+	strayWrites  = "writes can go to a server that is not the primary"
+	otherResults = "clients get other results if that server is promoted"
+	runTwice     = "a write can be executed twice"
 )
 
 // Conditions lists all conditions.
@@ -111,6 +112,10 @@ var Conditions = []Condition{
 		find: onServers(acknowledgingAtStart)},
 	{Code: condition.Acknowledger, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: doubtsAll,
 		find: onServers(foreignAcknowledgers), NeedsLeader: true},
+	{Code: condition.EqualSettings, Promises: []int{15}, Kind: Checked, Danger: otherResults, find: onServers(otherSettings),
+		names: item, isRemembered: true},
+	{Code: condition.EqualDefinitions, Promises: []int{15}, Kind: Checked, Danger: otherResults,
+		find: onServers(otherDefinitions), names: item, isRemembered: true, NeedsLeader: true},
 	{Code: condition.ProxyTimeLimit, Promises: []int{4}, Kind: Checked, Danger: notCopied, harm: endsGuarantee,
 		find: onProxies(limiting), isRemembered: true},
 	{Code: condition.ProxyRetryRule, Promises: []int{16}, Kind: Checked, Danger: runTwice, find: onProxies(retryingRule)},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -28,6 +29,9 @@ func (c *Cluster) rememberedRisks(code string, found []model.Risk) (list []model
 }
 
 func (c *Cluster) lacksEvidence(s *Server, r model.Risk) bool {
+	if r.Condition == condition.EqualSettings || r.Condition == condition.EqualDefinitions {
+		return c.cannotCompare(s, r.Condition)
+	}
 	if r.Node == "" {
 		return !s.wasTested()
 	}

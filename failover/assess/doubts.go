@@ -64,13 +64,20 @@ func describeDoubt(s *Server, d *model.Doubt) string {
 	case model.DoubtInherited:
 		return fmt.Sprintf("%s has got data from %s, which may lack changes (seen at %s)", s.Addr, d.Other, seen)
 	case model.DoubtTablesMissing:
-		names := xslices.Map(d.Tables, phrase.Quote)
-		if d.HasMore {
-			names = append(names, "possibly others")
-		}
-		return fmt.Sprintf("%s lacks tables of %s: %s", s.Addr, d.Other, phrase.List(names))
+		return fmt.Sprintf("%s lacks tables of %s: %s", s.Addr, d.Other, listTables(d))
+	case model.DoubtColumnsMissing:
+		return fmt.Sprintf("%s lacked columns of %s in %s (seen at %s), and has dropped all values that were written to them",
+			s.Addr, d.Other, listTables(d), seen)
 	}
 	return fmt.Sprintf("Remora has recorded the doubt %s about %s", phrase.Quote(string(d.Kind)), s.Addr)
+}
+
+func listTables(d *model.Doubt) string {
+	names := xslices.Map(d.Tables, phrase.Quote)
+	if d.HasMore {
+		names = append(names, "possibly others")
+	}
+	return phrase.List(names)
 }
 
 // updateDoubts adds to the records what the readings show, and removes the doubts that have ended.

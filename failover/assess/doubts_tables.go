@@ -18,7 +18,9 @@ func (c *Cluster) TableQuestion() *model.TableQuestion {
 		Former: c.TableNames.FormerOf(c.PrimaryAddr)}
 	for _, s := range c.Servers {
 		for _, d := range s.Record.Doubts {
-			q.Sought = append(q.Sought, d.Tables...)
+			if d.Kind == model.DoubtTablesMissing {
+				q.Sought = append(q.Sought, d.Tables...)
+			}
 		}
 		isCurrent := s.Replicates() && !s.IsDelayed() && s.Record.Cloning == nil
 		if isCurrent && s != c.Primary && c.getsAllTables(s) && c.ReplicatesFrom(s.Addr, c.PrimaryAddr) {
@@ -62,14 +64,16 @@ func (c *Cluster) updateTableDoubts(s *Server) {
 	if t != nil && t.IsCompared && s != c.Primary && r.Cloning == nil {
 		r.Doubts = r.Doubts.With(model.Doubt{Kind: model.DoubtTablesMissing, Since: c.Snapshot.TakenAt, Other: c.PrimaryAddr,
 			Tables: t.Missing, HasMore: t.HasMore})
+		c.noteMissingColumns(s, t)
 	}
 	if s == c.Primary && t != nil {
 		c.noteLeftTables(s)
 	}
-	isMissing := func(name string) bool {
-		return !c.Policy.OptionalTables.Match(name) && (t == nil || !slices.Contains(t.Found, name))
-	}
 	for _, d := range r.Doubts {
+		isMissing := func(name string) bool {
+			isFound := d.Kind == model.DoubtTablesMissing && t != nil && slices.Contains(t.Found, name)
+			return !isFound && !c.Policy.OptionalTables.Match(name)
+		}
 		if missing := xslices.Filter(d.Tables, isMissing); len(missing) < len(d.Tables) {
 			d.Tables = append([]string(nil), missing...)
 			r.Doubts = r.Doubts.With(d)
@@ -77,7 +81,8 @@ func (c *Cluster) updateTableDoubts(s *Server) {
 	}
 	r.Doubts = r.Doubts.Without(func(d model.Doubt) bool {
 		isComplete := len(d.Tables) == 0 && !d.HasMore
-		return d.Kind == model.DoubtTablesMissing && (isComplete || c.DescribeOwnFilters(s) != nil)
+		isOfTables := d.Kind == model.DoubtTablesMissing || d.Kind == model.DoubtColumnsMissing
+		return isOfTables && (isComplete || c.DescribeOwnFilters(s) != nil)
 	})
 }
 

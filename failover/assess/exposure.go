@@ -109,6 +109,9 @@ func (c *Cluster) Readiness(to *Server) model.Readiness {
 		return model.NewReadiness(model.ReadyWithLoss, e.Doubts[0]+more)
 	case canLose:
 		return model.NewReadiness(model.ReadyWithLoss, DescribeRisk(loss)+" if that server is promoted"+more)
+	case len(e.Others) > 0 && ConditionOf(e.Others[0].Condition).changesResults():
+		return model.Readiness{Level: model.ReadyWithLoss, Message: "ready, but can change results: " +
+			c.WhyResultsChange(c.Server(e.Others[0].Server)).String() + more}
 	case len(e.Others) > 0:
 		return model.Readiness{Level: model.ReadyWithLoss, Message: fmt.Sprintf(
 			"ready, but can repeat writes: in the proxy on %s, %s%s", e.Others[0].Node, e.Others[0].Message, more)}
@@ -128,8 +131,11 @@ func (c *Cluster) Reservations() string {
 	for _, s := range c.Servers {
 		unread = append(unread, s.Setup().Unread...)
 		if c.WhyTablesAreUnknown(s) != nil {
-			unread = append(unread, "the names of the tables")
+			unread = append(unread, "the tables")
 		}
+	}
+	if c.TableNames.DefinitionsError != "" {
+		unread = append(unread, "the definitions of the tables")
 	}
 	list := func(words []string) string {
 		return phrase.Clip(phrase.List(slices.Compact(slices.Sorted(slices.Values(words)))), longest)

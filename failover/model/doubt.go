@@ -35,12 +35,13 @@ type DoubtKind string
 
 // The kinds of doubts.
 const (
-	DoubtDataError     DoubtKind = "data_error"     // the applier has stopped at different data
-	DoubtSkipCounter   DoubtKind = "skip_counter"   // a person has told the applier to skip events
-	DoubtPositionSet   DoubtKind = "position_set"   // a person has changed the position or the executed GTIDs
-	DoubtSourceRemoved DoubtKind = "source_removed" // a person has removed the source, as before a reload
-	DoubtInherited     DoubtKind = "inherited"      // it gets its transactions from a server that may have skipped some
-	DoubtTablesMissing DoubtKind = "tables_missing" // it lacks tables at equal GTIDs
+	DoubtDataError      DoubtKind = "data_error"      // the applier has stopped at different data
+	DoubtSkipCounter    DoubtKind = "skip_counter"    // a person has told the applier to skip events
+	DoubtPositionSet    DoubtKind = "position_set"    // a person has changed the position or the executed GTIDs
+	DoubtSourceRemoved  DoubtKind = "source_removed"  // a person has removed the source, as before a reload
+	DoubtInherited      DoubtKind = "inherited"       // it gets its transactions from a server that may have skipped some
+	DoubtTablesMissing  DoubtKind = "tables_missing"  // it lacks tables at equal GTIDs
+	DoubtColumnsMissing DoubtKind = "columns_missing" // it has lacked columns of Tables at equal GTIDs
 )
 
 // Doubts are the doubts about one server, at most one for each kind and other server. No method

@@ -66,6 +66,8 @@ type Committed struct {
 	Consumers []topology.Addr `json:"consumers,omitempty"`
 	// LacksDoubts is true until the data format of the fleet can store doubts.
 	LacksDoubts bool `json:"lacks_doubts,omitempty"`
+	// LacksColumnDoubts is true until it can store [DoubtColumnsMissing].
+	LacksColumnDoubts bool `json:"lacks_column_doubts,omitempty"`
 	// LacksLonePrimary is true until it can store a [LoweredWait].
 	LacksLonePrimary bool `json:"lacks_lone_primary,omitempty"`
 }

@@ -13,7 +13,7 @@ type ReadinessLevel string
 // The levels.
 const (
 	ReadyWithoutLoss ReadinessLevel = "ready"
-	ReadyWithLoss    ReadinessLevel = "ready_with_loss" // writes can be lost or repeated
+	ReadyWithLoss    ReadinessLevel = "ready_with_loss" // writes can be lost or repeated, or results can change
 	NotReady         ReadinessLevel = "not_ready"
 	ReadinessOff     ReadinessLevel = "off" // an operator has turned automatic failovers off
 	ReadinessUnknown ReadinessLevel = "unknown"

@@ -10,7 +10,7 @@ import (
 // MaxMissingTables is the number of missing tables that a comparison names.
 const MaxMissingTables = 10
 
-// TableQuestion asks which tables of a primary its replicas lack.
+// TableQuestion asks which tables of a primary its replicas lack, or define in another way.
 type TableQuestion struct {
 	Primary  topology.Addr
 	Replicas []topology.Addr
@@ -22,6 +22,8 @@ type TableQuestion struct {
 	Former TableHashes
 	// Patience is how long a replica may need to apply what the primary has at the start.
 	Patience time.Duration
+	// OnlyNames leaves out the definitions.
+	OnlyNames bool
 }
 
 // TableNames is the answer to a [TableQuestion].
@@ -30,6 +32,10 @@ type TableNames struct {
 	Primary topology.Addr `json:"primary"`
 	// Cost is how long the primary needed to list its tables.
 	Cost topology.Duration `json:"cost,omitempty"`
+	// DefinitionsCost is how long it needed to list their definitions.
+	DefinitionsCost time.Duration `json:"-"`
+	// DefinitionsError is the reason why it could not list them.
+	DefinitionsError string `json:"definitions_error,omitempty"`
 	// Servers has an entry for the primary, and for each replica of the question.
 	Servers []ServerTables `json:"servers,omitempty"`
 	// Listed are the tables of the primary, and Former those of the question.
@@ -60,6 +66,24 @@ type ServerTables struct {
 	HasMore bool `json:"has_more,omitempty"`
 	// Found are the sought tables that it has.
 	Found []string `json:"found,omitempty"`
+	// AreDefinitionsCompared is like IsCompared, for columns and unique keys.
+	AreDefinitionsCompared bool `json:"are_definitions_compared,omitempty"`
+	// Differences has one entry for each table that it defines in another way.
+	Differences []TableDifference `json:"differences,omitempty"`
+	// LackColumns are those of these tables in which it lacks a column.
+	LackColumns []string `json:"lack_columns,omitempty"`
 	// Error is the reason why tables could not be listed.
 	Error string `json:"error,omitempty"`
+}
+
+// TableDifference is a column or a unique key of the primary that is not equal on a replica.
+type TableDifference struct {
+	// Table is "DATABASE.TABLE".
+	Table string `json:"table"`
+	// Part names the column or the key.
+	Part string `json:"part"`
+	// OnPrimary is its definition on the primary.
+	OnPrimary string `json:"on_primary"`
+	// OnReplica is its definition on the replica; empty if that lacks it.
+	OnReplica string `json:"on_replica,omitempty"`
 }

@@ -6,8 +6,11 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
-// FeatureDoubts names the [Feature] that stores doubts.
-const FeatureDoubts = "doubts"
+// The names of the features that store doubts.
+const (
+	FeatureDoubts       = "doubts"
+	FeatureColumnDoubts = "column_doubts"
+)
 
 // ConfirmData ends the doubts about a server, because an operator has checked its data.
 type ConfirmData struct {

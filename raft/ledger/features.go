@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -22,6 +24,8 @@ type Feature struct {
 	// IsRequested is true if a person asks for it, as with a key of the policy. Such a request is
 	// refused while the feature is off. Otherwise the command is committed without these parts.
 	IsRequested bool
+	// Values are those that it adds to stored enumerations. No code may use them while it is off.
+	Values []string
 }
 
 // Features are those of all formats after the first.
@@ -38,7 +42,9 @@ var Features = []Feature{
 	{Name: FeatureShutdown, Title: "the fence at the first sign of a shutdown of MySQL", Format: 3},
 	{Name: "revert_records", Title: "the records that complete an interrupted revert and reserve its GTIDs", Format: 3},
 	{Name: FeatureLonePrimary, Title: "the record of a lone primary, without which `degrade` keeps no guarantee, " +
-		"and `async` leaves semi-sync on", Format: 3},
+		"and `async` leaves semi-sync on", Format: 3, Values: []string{string(model.ProveWait), string(event.SemiSyncChanged)}},
+	{Name: FeatureColumnDoubts, Title: "the doubt about a replica that has lacked a column", Format: 3,
+		Values: []string{string(model.DoubtColumnsMissing)}},
 }
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// compareEvery is the shortest pause between routine comparisons of table names. The pause is at
+	// compareEvery is the shortest pause between routine comparisons of tables. The pause is at
 	// least compareRest times as long as the primary needs to list them.
 	compareEvery, compareRest = 10 * time.Second, 200
 	// compareSeldom is the pause after an error, and in a large fleet. There, sharedComparisons
@@ -26,8 +26,7 @@ const (
 	askedCompareTime, askedPatience = 3 * time.Second, 300 * time.Millisecond
 )
 
-// tableNames compares the names of the replicas' tables with those of the primary. No cycle waits
-// for that.
+// tableNames compares the replicas' tables with those of the primary. No cycle waits for that.
 type tableNames struct {
 	*Controller
 	samples *sample.Sampler[string, model.TableNames] // by cluster
@@ -37,8 +36,9 @@ type tableNames struct {
 func newTableNames(ctl *Controller) *tableNames {
 	return &tableNames{Controller: ctl, running: make(async.Turn, 1), samples: sample.New(sample.Source[string, model.TableNames]{
 		Every: func(last sample.Sample[model.TableNames]) time.Duration {
-			pause := max(compareEvery, compareRest*last.Value.Cost.D())
-			hasFailed := slices.ContainsFunc(last.Value.Servers, func(t model.ServerTables) bool { return t.Error != "" })
+			pause := max(compareEvery, compareRest*(last.Value.Cost.D()+last.Value.DefinitionsCost))
+			hasFailed := last.Value.DefinitionsError != "" ||
+				slices.ContainsFunc(last.Value.Servers, func(t model.ServerTables) bool { return t.Error != "" })
 			if hasFailed || ctl.survey.Shared() {
 				pause = max(pause, compareSeldom)
 			}
@@ -54,7 +54,7 @@ func (t *tableNames) last() model.TableNames { return t.samples.Last(t.cluster).
 // compareSoon starts a comparison if one is due. A new primary, replica or policy makes it due.
 func (t *tableNames) compareSoon(ctx context.Context, c *assess.Cluster) {
 	last := t.samples.Last(t.cluster)
-	isResting := time.Since(last.At) < last.Took+max(time.Second, restFactor*last.Value.Cost.D())
+	isResting := time.Since(last.At) < last.Took+max(time.Second, restFactor*(last.Value.Cost.D()+last.Value.DefinitionsCost))
 	if t.adapters.Tables == nil || isResting {
 		return
 	}
@@ -79,7 +79,7 @@ func (t *tableNames) compareNow(ctx context.Context) {
 	if t.adapters.Tables == nil || q == nil || t.last().Cost.D() > askedPatience {
 		return
 	}
-	q.Patience = askedPatience
+	q.Patience, q.OnlyNames = askedPatience, t.last().DefinitionsCost > askedPatience
 	ctx, cancel := context.WithTimeout(ctx, askedCompareTime)
 	defer cancel()
 	waiting, stop := context.WithTimeout(ctx, askedPatience)
@@ -98,6 +98,9 @@ func (t *tableNames) compare(ctx, waiting context.Context, q *model.TableQuestio
 	found := t.adapters.Tables.FindMissingTables(ctx, q)
 	if last := t.last(); found.Listed == nil && last.Primary == found.Primary { // the primary may be failing
 		found.Listed = last.Listed
+	}
+	if last := t.last(); q.OnlyNames {
+		found.DefinitionsCost, found.DefinitionsError = last.DefinitionsCost, last.DefinitionsError
 	}
 	return found, nil
 }

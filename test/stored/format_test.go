@@ -20,7 +20,9 @@ import (
 // feature returns the feature that has added a part.
 func (p part) feature() (ledger.Feature, bool) {
 	for _, f := range slices.Backward(ledger.Features) {
-		if slices.ContainsFunc(p.tags, func(tag reflect.StructTag) bool { return tag.Get("feature") == f.Name }) {
+		_, value, _ := strings.Cut(p.line, " = ")
+		isTagged := slices.ContainsFunc(p.tags, func(tag reflect.StructTag) bool { return tag.Get("feature") == f.Name })
+		if isTagged || slices.Contains(f.Values, value) {
 			return f, true
 		}
 	}

@@ -18,6 +18,8 @@ const (
 	ChannelFailover   = "channel_failover"
 	SemiSyncAtStart   = "semi_sync_at_start"
 	Doubted           = "doubted"
+	EqualSettings     = "equal_settings"
+	EqualDefinitions  = "equal_definitions"
 	Acknowledger      = "foreign_acknowledger"
 	ProxyRetries      = "proxy_query_retries"
 	ProxyKills        = "proxy_kills"

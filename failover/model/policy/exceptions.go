@@ -11,15 +11,15 @@ import (
 type Exception struct {
 	// Condition is the code of the condition, such as "table_engine".
 	Condition string `yaml:"condition" json:"condition"`
-	// Name is a shell pattern for the table, account, hostgroup, server or node that is accepted.
+	// Name is a shell pattern for the table, variable, account, hostgroup, server or node.
 	Name string `yaml:"name" json:"name"`
 }
 
 // AcceptableConditions are the codes that an [Exception] may name.
 var AcceptableConditions = []string{
-	"binary_log", "binlog_filters", "binlog_format", "channel_failover", "durability", "flush_method", "privileged_account",
-	"proxy_other_hostgroup", "proxy_retry_rule", "read_only_at_boot", "relay_log", "semi_sync_at_start", "skipped_errors",
-	"table_engine",
+	"binary_log", "binlog_filters", "binlog_format", "channel_failover", "durability", "equal_definitions", "equal_settings",
+	"flush_method", "privileged_account", "proxy_other_hostgroup", "proxy_retry_rule", "read_only_at_boot", "relay_log",
+	"semi_sync_at_start", "skipped_errors", "table_engine",
 }
 
 // Accepts reports whether an exception for a condition matches one of the names.

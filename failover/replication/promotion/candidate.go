@@ -62,6 +62,8 @@ type Candidate struct {
 	lacks     string // a database of the primary that it does not have
 	// Doubt is the reason why its tables may lack what its history has; nil if there is none.
 	Doubt *reason.Reason
+	// otherResults is the reason why clients would get other results from it; nil if there is none.
+	otherResults *reason.Reason
 
 	Refusals []model.Refusal
 	// MustBeNamed is true if it has errant transactions, and no operator has named it. They would
@@ -128,7 +130,7 @@ func (s *selection) candidate(server *assess.Server) *Candidate {
 	}
 	x.lag, x.lagKnown = server.ApplyLag()
 	x.applyTime, x.Doubt = server.ApplyTime(), s.WhyDoubted(server)
-	x.hasFault = s.HasFault(server)
+	x.hasFault, x.otherResults = s.HasFault(server), s.WhyResultsChange(server)
 	x.direct = server.ChannelTo(s.PrimaryAddr) != nil
 	// A place that the policy allows only as the last resort lowers the rank.
 	home := s.Policy.Server(s.PrimaryAddr)
@@ -161,6 +163,9 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 	}
 	if x.Doubt != nil {
 		c.Rank = append(c.Rank, "doubted, because "+x.Doubt.String())
+	}
+	if x.otherResults != nil {
+		c.Rank = append(c.Rank, "results would change, because "+x.otherResults.String())
 	}
 	if s.Request.Kind != model.KindSwitchover {
 		switch {

@@ -130,7 +130,8 @@ var promotionOrder = map[policy.Promotion]int{policy.Must: 0, policy.Prefer: 1, 
 // IsPreferredTo reports whether the policy prefers a candidate to another one, and neither a doubt
 // nor a loss speaks against that.
 func (x *Candidate) IsPreferredTo(o *Candidate) bool {
-	return promotionOrder[x.rule.Promotion] < promotionOrder[o.rule.Promotion] && x.serversAhead <= o.serversAhead && !x.Yields
+	isWorse := x.serversAhead > o.serversAhead || x.Yields || (x.otherResults != nil && o.otherResults == nil)
+	return promotionOrder[x.rule.Promotion] < promotionOrder[o.rule.Promotion] && !isWorse
 }
 
 // refuseDivergent refuses if two candidates each have what the other lacks.
@@ -288,7 +289,7 @@ func (s *selection) ranking() func(a, b *Candidate) int {
 			assess.FalseFirst(a.Record.Held.Applier, b.Record.Held.Applier),
 			assess.FalseFirst(a.Record.Manual.IsSuspended(), b.Record.Manual.IsSuspended()),
 			assess.FalseFirst(a.Late, b.Late), cmp.Compare(a.resort, b.resort), cmp.Compare(a.serversAhead, b.serversAhead),
-			assess.FalseFirst(a.hasFault, b.hasFault),
+			assess.FalseFirst(a.otherResults != nil, b.otherResults != nil), assess.FalseFirst(a.hasFault, b.hasFault),
 			assess.FalseFirst(a.applyTime.IsStalled(), b.applyTime.IsStalled()),
 			cmp.Compare(a.excessiveCatchUp, b.excessiveCatchUp),
 			cmp.Compare(promotionOrder[a.rule.Promotion], promotionOrder[b.rule.Promotion]),

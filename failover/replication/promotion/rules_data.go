@@ -74,7 +74,7 @@ var dataRules = []rule{
 		Problem: model.Problem{
 			Finding: "DataInDoubt", Check: "doubted", Rule: model.RuleDoubted, IsWaivable: true,
 			RefusalTitle: "The data on SUBJECT may differ from those of the primary",
-			Meaning: "The server lacks tables, has continued after a data error, or somebody has removed its source or changed " +
+			Meaning: "The server lacks tables or columns, has continued after a data error, or somebody has removed its source or changed " +
 				"its position. So it may lack rows although its GTID set is complete. A failover promotes it last, and a " +
 				"switchover to it is refused.",
 			Why: "After its promotion, clients would not find rows that they have written.",
@@ -90,6 +90,25 @@ var dataRules = []rule{
 				return nil
 			}
 			return x.Doubt
+		},
+	},
+	{
+		Problem: model.Problem{
+			Rule: "other_results", IsWaivable: true,
+			RefusalTitle: "Clients would get other results from SUBJECT",
+			Meaning: "A variable such as sql_mode or time_zone, a column or a unique key differs from the primary. A failover " +
+				"promotes the server last, and a switchover to it is refused.",
+			Remedy: "Run `remora doctor`, and make the servers equal. If the change is intended, accept it in `exceptions`, " +
+				"or use --force.",
+			Effect: "statements on SERVER can fail, or store and return other values",
+		},
+		page:  "docs/reference/readiness.md#equal-servers",
+		check: "complete data", cost: harmsService,
+		find: func(s *selection, x *Candidate) *reason.Reason {
+			if !s.beginsSwitchover() {
+				return nil
+			}
+			return x.otherResults
 		},
 	},
 	{

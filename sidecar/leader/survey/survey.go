@@ -82,8 +82,9 @@ func (s *Survey) InputOf(cluster string, request *model.Request, rejoining []top
 			Paused: s.Evidence.Paused(state.PauseOf(cluster), now), Observed: state.Observes(cluster),
 			LacksDoubts: !state.Has(ledger.FeatureDoubts),
 
-			LacksLonePrimary: !state.Has(ledger.FeatureLonePrimary),
-			AwaitsChecks:     cl.AwaitsChecks, Promotable: cl.Promotable, EverListed: cl.EverListed},
+			LacksColumnDoubts: !state.Has(ledger.FeatureColumnDoubts),
+			LacksLonePrimary:  !state.Has(ledger.FeatureLonePrimary),
+			AwaitsChecks:      cl.AwaitsChecks, Promotable: cl.Promotable, EverListed: cl.EverListed},
 		Installation: model.Installation{NeedsProxy: spec.UsesProxy(),
 			HasAllowList: len(s.Config.Current().Discovery.Allow) > 0,
 			LeaseTime:    topology.Duration(s.Evidence.Leases.LeaseTime())},
