@@ -60,7 +60,7 @@ func (a *app) fleetConfigCommands() []*cobra.Command {
 			return errors.Join(out.Encode(map[string]any{"clusters": current.Clusters}), out.Close())
 		}),
 	}
-	return []*cobra.Command{diff, a.applyCommand(), export, a.reloadCommand()}
+	return []*cobra.Command{diff, a.applyCommand(), a.setCommand(), export, a.reloadCommand()}
 }
 
 func (a *app) applyCommand() *cobra.Command {
@@ -104,6 +104,41 @@ local settings such as passwords and the ` + "`commands`" + ` section; see ` + "
 		"still equals `VERSION`")
 	c.Flags().BoolVar(&prune, "prune", false, "release and remove the clusters that are not in the file")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before removing clusters")
+	return c
+}
+
+func (a *app) setCommand() *cobra.Command {
+	var r api.ConfigRequest
+	c := &cobra.Command{
+		Use: "set CLUSTER KEY VALUE", Short: "Change one key of a cluster in the fleet's configuration",
+		Long: `Changes one key, with the checks of ` + "`remora config apply`" + `, and shows the difference. A key of the
+policy may omit "policy.". The value is YAML. A list is replaced as a whole.
+
+The command changes no file. If you keep the clusters in a file, make the same change there.`,
+		Example: `  remora config set main semi_sync.blocked degrade
+  remora config set main optional_tables '[scratch.*]' --dry-run`, Args: takes("CLUSTER", "KEY", "VALUE"),
+		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
+			name := args[0]
+			current, err := f.configWithDefaults(ctx)
+			if err != nil {
+				return err
+			}
+			before, exists := current.Clusters[name]
+			if !exists {
+				return fmt.Errorf("the fleet has no cluster %q; see `remora status`", name)
+			}
+			file, err := config.WithKey(name, before, args[1], args[2])
+			if err != nil {
+				return err
+			}
+			r.Version, r.Clusters = current.Version, file.For(current.Clusters, &current.Defaults)
+			if r.Clusters[name].Mode != before.Mode {
+				return errors.New("to change the mode, run `remora cluster manage` or `remora cluster release`")
+			}
+			return a.configure(ctx, f, r, false, nil)
+		}),
+	}
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "validate and show the change without applying it")
 	return c
 }
 

@@ -29,7 +29,7 @@ func (a *app) doctorCommand() *cobra.Command {
 The output explains why each problem matters and how to fix it.
 
 By default, the command changes nothing. With --fix, it lists the available fixes and applies
-them after you confirm. It never restarts a server. For the full list of automatic fixes, see
+them after you confirm. Then it shows what remains. It never restarts a server. See also
 docs/operate/monitoring.md#the-doctor.
 
 The exit code is 2 if there are errors or warnings, or if a fix has failed. It is 6 if no
@@ -54,19 +54,12 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 	if !fix {
 		return errors.Join(a.give(r, func(p *page) { viewReport(p, r) }), doctorCode(r))
 	}
-	if !a.flags.json {
-		if err := a.show(func(p *page) { viewReport(p, r) }); err != nil {
-			return err
-		}
-	}
 	fixes := r.Fixes()
 	if len(fixes) == 0 {
-		if a.flags.json {
-			err = a.printJSON(fixOutput{Report: r, Results: []api.FixResult{}})
-		} else {
-			err = a.show(func(p *page) { p.say(0, plain, "There is nothing that Remora can fix automatically.") })
-		}
-		return errors.Join(err, doctorCode(r))
+		return errors.Join(a.give(fixOutput{Report: r, Results: []api.FixResult{}}, func(p *page) {
+			viewReport(p, r)
+			p.say(0, plain, "There is nothing that Remora can fix automatically.")
+		}), doctorCode(r))
 	}
 	a.showOnStderr(func(p *page) {
 		p.heading("Remora will run:")

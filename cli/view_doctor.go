@@ -61,7 +61,7 @@ func summary(r diagnostics.Report) string {
 	case counts[diagnostics.Error] > 0:
 		text += " A failover may fail or lose transactions."
 	case counts[diagnostics.Unknown] > 0:
-		text += " Remora cannot tell whether a failover would work."
+		text += " The incomplete checks can hide a problem."
 	case len(r.Paused) > 0:
 		text += " Remora will not fail over these paused clusters: " + strings.Join(r.Paused, ", ") + "."
 	case r.Ready:

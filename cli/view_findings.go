@@ -78,15 +78,24 @@ func viewRemedy(p *page, in int, remedy string, commands ...string) {
 // viewRefusals shows refusals. A server gets only the remedy for its first one.
 func viewRefusals(p *page, in int, list []model.Refusal) {
 	hasRemedy := map[topology.Addr]bool{}
-	for _, r := range list {
-		p.row(in, cell{cmp.Or(r.Title, string(r.Subject)), warn}, cell{"(" + r.Rule + ")", dim})
+	for n, r := range list {
+		if n == 0 || !hasSameHeading(list[n-1], r) {
+			p.row(in, cell{cmp.Or(r.Title, string(r.Subject)), warn}, cell{"(" + r.Rule + ")", dim})
+		}
 		p.say(in+4, plain, "%s", phrase.Sentence(r.Message))
+		if n+1 < len(list) && hasSameHeading(r, list[n+1]) && list[n+1].Remedy == r.Remedy {
+			continue
+		}
 		if r.Subject == "" || r.Title == "" || !hasRemedy[r.Subject] {
 			viewRemedy(p, in+4, r.Remedy, r.Command)
 		}
 		hasRemedy[r.Subject] = true
 	}
 	viewForce(p, in, list)
+}
+
+func hasSameHeading(a, b model.Refusal) bool {
+	return a.Title == b.Title && a.Subject == b.Subject && a.Rule == b.Rule
 }
 
 // viewForce names the commands that override refusals, if they can override all of them.

@@ -295,8 +295,8 @@ func (s *Servers) CheckCommits(ctx context.Context, addr topology.Addr) (found C
 // isLongWrite reports whether a client has waited long for a write or a schema change.
 func isLongWrite(line sqltext.Row) bool {
 	age, _ := line.Seconds("Time")
-	isWrite := writeStatement.MatchString(line["Info"]) || slices.Contains(model.SchemaStatements, statementKind(line["Info"]))
-	return isSlow(line) && age.D() >= model.LongStatement && isWrite
+	isLong := age.D() >= model.LongStatement && writeStatement.MatchString(line["Info"])
+	return isSlow(line) && (isLong || slices.Contains(model.SchemaStatements, statementKind(line["Info"])))
 }
 
 // isSlow reports whether a statement has been running for seconds, by its line in the process list.

@@ -159,7 +159,7 @@ func (s *Servers) LongTransactions(ctx context.Context, addr topology.Addr) (lis
 			}
 		}
 		if a.hasLockedTable(ctx) {
-			list = append(list, "a session that has locked a table or writes to one without transactions "+
+			list = append(list, "a session that alters or has locked a table, or writes to one without transactions "+
 				"(Remora waits for it)")
 		}
 		return nil

@@ -44,6 +44,47 @@ tests:
       - {eval_time: 3m, alertname: RemoraWritesPartlyBlocked}
       - {eval_time: 3m, alertname: RemoraNoLeader}
 
+  - name: a failover after a minute, and a switchover
+    interval: 10s
+    input_series:
+      - series: remora_cluster_last_recovery_timestamp_seconds{job="remora", instance="n1", cluster="main", kind="failover"}
+        values: _x6 60x120
+      - series: remora_cluster_last_recovery_timestamp_seconds{job="remora", instance="n1", cluster="shop", kind="switchover"}
+        values: _x6 60x120
+    alert_rule_test:
+      - {eval_time: 50s, alertname: RemoraFailover}
+      - eval_time: 70s
+        alertname: RemoraFailover
+        exp_alerts:
+          - exp_labels: {severity: warning, job: remora, cluster: main}
+            exp_annotations:
+              summary: main has had a failover
+              description: "`remora recovery list` shows its cause and its result."
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md
+      - {eval_time: 17m, alertname: RemoraFailover}
+
+  - name: the disk of db1 fills, and that of db2 stays at a fifth
+    interval: 1m
+    input_series:
+      - series: node_filesystem_size_bytes{role="database", instance="db1", mountpoint="/data"}
+        values: 1000x30
+      - series: node_filesystem_avail_bytes{role="database", instance="db1", mountpoint="/data"}
+        values: 450-10x30
+      - series: node_filesystem_size_bytes{role="database", instance="db2", mountpoint="/data"}
+        values: 1000x30
+      - series: node_filesystem_avail_bytes{role="database", instance="db2", mountpoint="/data"}
+        values: 200x30
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RemoraDatabaseDiskFills}
+      - eval_time: 15m
+        alertname: RemoraDatabaseDiskFills
+        exp_alerts:
+          - exp_labels: {severity: critical, role: database, instance: db1, mountpoint: /data}
+            exp_annotations:
+              summary: /data on db1 has only 30% left
+              description: A full disk stops the commits of a primary, and the replication of a replica.
+              runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#prometheus-alerts-and-grafana
+
   - name: the primary is alone for twenty minutes
     interval: 10s
     input_series:

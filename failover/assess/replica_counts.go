@@ -3,7 +3,9 @@ package assess
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // ReplicaCounts counts the replicas of one source. The names are those of orchestrator.
@@ -70,4 +72,24 @@ func (c *Cluster) MovedReplicas() []*Server {
 		return nil
 	}
 	return append(c.Under(in.To), c.Server(in.To))
+}
+
+// SpareAcknowledgers is the only answer to how many replicas would still acknowledge commits if a
+// command took a server away.
+func (c *Cluster) SpareAcknowledgers(s *Server) int {
+	return c.CountWithout(xslices.Filter(c.Acknowledgers(c.PrimaryAddr), (*Server).Replicates), s)
+}
+
+// CountWithout counts the replicas of a list that stay in service without a server. For the
+// primary, one of them takes its place.
+func (c *Cluster) CountWithout(replicas []*Server, s *Server) int {
+	n := len(xslices.Filter(replicas, func(o *Server) bool {
+		op := c.OperationOn(o.Addr)
+		isBeingChanged := op != nil && op.Server == o.Addr && op.Kind != model.DrainServer
+		return o != s && c.Downtime(o.Addr) == nil && !isBeingChanged
+	}))
+	if s == c.Primary {
+		n--
+	}
+	return n
 }

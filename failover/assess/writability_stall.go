@@ -186,8 +186,8 @@ func (c *Cluster) CannotCommit() bool {
 	return willReplace && left <= 0
 }
 
-// LongStatements returns the writes and schema changes that have run on the primary for
-// [model.LongStatement], even if others commit.
+// LongStatements returns the writes that have run on the primary for [model.LongStatement], and the
+// schema changes that have run for seconds, even if others commit.
 func (c *Cluster) LongStatements() []model.Load {
 	if c.Heartbeats.Primary != c.PrimaryAddr || !c.Primary.Fresh() {
 		return nil

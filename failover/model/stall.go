@@ -23,7 +23,7 @@ func (l Load) String() string {
 	return fmt.Sprintf("%s of account %s", phrase.Count(l.Sessions, l.Statement+" statement"), l.Account)
 }
 
-// LongStatement is how long a write or a schema change runs before the status names it.
+// LongStatement is how long a write runs before the status names it.
 const LongStatement = 10 * time.Second
 
 // ChangesSchema reports whether the statements are DDL.

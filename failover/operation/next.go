@@ -288,7 +288,7 @@ func (t *decider) draining() Action {
 	switch {
 	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
 		return t.commit()
-	case spareAcknowledgers(t.Cluster, t.server) < awaitedAcknowledgers(t.Cluster):
+	case t.SpareAcknowledgers(t.server) < awaitedAcknowledgers(t.Cluster):
 		return t.await("see `remora status`", fmt.Sprintf("the primary to commit without %s", a))
 	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
 		return t.await("find out why they are slow", fmt.Sprintf("other replicas to receive the commits that %s has acknowledged", a))

@@ -249,13 +249,13 @@ func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 		return model.RefuseServer(c.PrimaryAddr, "primary", "primary %s is unavailable", c.PrimaryAddr).
 			Advising("wait until the primary is reachable")
 	}
-	if have, want := spareAcknowledgers(c, s), c.IndispensableAcknowledgers(); want > 0 && have < want {
+	if have, want := c.SpareAcknowledgers(s), c.IndispensableAcknowledgers(); want > 0 && have < want {
 		return model.RefuseServer(s.Addr, "acknowledgements",
 			"each commit waits for %s, and without %s too few could acknowledge it", phrase.Count(want, "replica"), s.Addr).
 			Advising("first add, start or undrain another semi-sync replica. %s", phrase.Capitalize(c.AdviseDegrade()))
 	}
 	readers := xslices.Filter(c.Servers, func(o *assess.Server) bool { return c.Snapshot.Route.Serves(o.Addr) })
-	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && countWithout(c, readers, s) < 1 {
+	if c.Policy.Readers.Writer == policy.WriterNever && len(readers) > 0 && c.CountWithout(readers, s) < 1 {
 		return model.RefuseServer(s.Addr, "readers", "without %s, no server would answer reads", s.Addr).
 			Advising("first add another replica, or set readers.writer to `fallback` in the policy")
 	}
@@ -265,7 +265,7 @@ func refuseDrain(c *assess.Cluster, s *assess.Server) *model.Refusal {
 // haveOthersReceivedGoal reports whether enough of the other acknowledging replicas have received
 // some transactions. Otherwise commits would wait for them after the stop of a server.
 func haveOthersReceivedGoal(c *assess.Cluster, s *assess.Server, goal gtid.Set) bool {
-	return countWithout(c, xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
+	return c.CountWithout(xslices.Filter(c.Acknowledgers(c.PrimaryAddr), func(o *assess.Server) bool {
 		return c.CountMissing(o.Received, goal) == 0
 	}), s) >= awaitedAcknowledgers(c)
 }
@@ -277,23 +277,6 @@ func awaitedAcknowledgers(c *assess.Cluster) int {
 		return c.Primary.Commits.InForce()
 	}
 	return c.IndispensableAcknowledgers()
-}
-
-func spareAcknowledgers(c *assess.Cluster, s *assess.Server) int {
-	return countWithout(c, c.Acknowledgers(c.PrimaryAddr), s)
-}
-
-// countWithout counts the replicas of a list that stay in service without a server.
-func countWithout(c *assess.Cluster, replicas []*assess.Server, s *assess.Server) int {
-	n := len(xslices.Filter(replicas, func(o *assess.Server) bool {
-		op := c.OperationOn(o.Addr)
-		isBeingChanged := op != nil && op.Server == o.Addr && op.Kind != model.DrainServer
-		return o != s && c.Downtime(o.Addr) == nil && !isBeingChanged
-	}))
-	if s == c.Primary {
-		n--
-	}
-	return n
 }
 
 // warnings describes what is different while one of some servers is stopped.
@@ -344,9 +327,9 @@ func isNeededForFailover(c *assess.Cluster, s *assess.Server) bool {
 	if !c.Primary.Fresh() {
 		return false
 	}
-	if countWithout(c, c.DirectReplicas, s) < 1 {
+	if c.CountWithout(c.DirectReplicas, s) < 1 {
 		return true
 	}
 	// The promoted replica no longer acknowledges, so one more is needed.
-	return c.Policy.Durability == policy.SemiSync && spareAcknowledgers(c, s) <= c.IndispensableAcknowledgers()
+	return c.Policy.Durability == policy.SemiSync && c.SpareAcknowledgers(s) <= c.IndispensableAcknowledgers()
 }

@@ -20,8 +20,6 @@ import (
 const (
 	// maxEntries limits a list or a map in a request, unless entryLimits has its field.
 	maxEntries = 20_000
-	// maxAddresses limits a list of addresses. A cluster cannot have more servers.
-	maxAddresses = 1000
 	// maxLongText limits an SQL statement of a policy, and the certificates of another site, in bytes.
 	maxLongText = 64 << 10
 	// maxConfirmed limits the rules that a forced recovery confirms.
@@ -135,7 +133,7 @@ func (f bodyField) checkObject(v reflect.Value) error {
 func (f bodyField) checkEntries(v reflect.Value) error {
 	limit := cmp.Or(entryLimits[f.name], maxEntries)
 	if v.Type().Elem() == reflect.TypeFor[topology.Addr]() {
-		limit = maxAddresses
+		limit = api.MaxAddresses
 	}
 	if v.Len() > limit {
 		return fmt.Errorf("%w: %s has %d entries: the limit is %d", api.ErrBadInput, f.name, v.Len(), limit)

@@ -134,7 +134,8 @@ func mariadbChannel(line sqltext.Row) (*Channel, error) {
 	}
 	c.GTID = line["Using_Gtid"] == "Slave_Pos" || line["Using_Gtid"] == "Current_Pos"
 	c.addPositions(line, oldColumns)
-	c.noteMissingRelayLog(line)
+	// A power failure can leave relay-log.info empty.
+	c.noteMissingRelayLog(line, line["Relay_Log_Pos"] == "0" && line["Relay_Log_Space"] == "0")
 	c.HeartbeatPeriod, _ = line.Seconds("Slave_heartbeat_period")
 	c.Activity = strings.Join([]string{c.SourceLog, c.ReadPosition, line["Gtid_IO_Pos"],
 		line["Slave_received_heartbeats"]}, " ")

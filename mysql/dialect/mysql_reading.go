@@ -164,7 +164,7 @@ func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result
 	}
 	c.GTID = line.On("Auto_Position")
 	c.addPositions(line, words)
-	c.noteMissingRelayLog(line)
+	c.noteMissingRelayLog(line, false)
 	c.PublicKeyFile = line[words.source+"_public_key_path"]
 	activity := []string{c.SourceLog, c.ReadPosition, line["Retrieved_Gtid_Set"]}
 	for _, beat := range heartbeats {

@@ -102,14 +102,15 @@ func (r *Reading) addCommon(results map[string]sqltext.Result, vars sqltext.Row)
 	r.State.BuffersCommits = vars["innodb_flush_log_at_trx_commit"] == "0"
 }
 
-// noteMissingRelayLog gives both threads an error if the relay log was missing when the server
-// started. The server reports none, but its position is beyond the empty log that it has created.
-func (c *Channel) noteMissingRelayLog(line sqltext.Row) {
+// noteMissingRelayLog gives both threads an error if the server could not open its relay log when
+// it started. The server reports none, but its position is beyond the empty log that it has
+// created, or it has no position.
+func (c *Channel) noteMissingRelayLog(line sqltext.Row, lacksPosition bool) {
 	const firstEvent, emptyLog, notInitialized, applierNotInitialized = 4, 300, 1201, 13124
 	space := line.Integer("Relay_Log_Space")
 	isBeyond := line["Relay_Log_Space"] != "" && space < emptyLog && line.Integer("Relay_Log_Pos") > max(space, firstEvent)
 	areBothStopped := c.IO == topology.ThreadNo && c.SQL == topology.ThreadNo
-	lacksRelayLog := c.SQLErrno == applierNotInitialized || (c.SQLErrno == 0 && isBeyond)
+	lacksRelayLog := c.SQLErrno == applierNotInitialized || (c.SQLErrno == 0 && (isBeyond || lacksPosition))
 	if areBothStopped && c.IOErrno == 0 && lacksRelayLog {
 		c.IOErrno, c.SQLErrno = notInitialized, cmp.Or(c.SQLErrno, notInitialized)
 	}

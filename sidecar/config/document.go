@@ -64,6 +64,15 @@ func (c *document) report(path, format string, args ...any) {
 	}
 }
 
+// refuseEmptyWriters reports a writer hostgroup without a value, which would mean hostgroup 0.
+func (c *document) refuseEmptyWriters() {
+	for name, cluster := range entries(valueOf(c.root, "clusters")) {
+		if writer := valueOf(valueOf(cluster, "hostgroups"), "writer"); writer != nil && isNull(writer) {
+			c.report("clusters."+name.Value+".hostgroups.writer", "the value is empty; set the number of a hostgroup")
+		}
+	}
+}
+
 // err returns one error with a line for each problem, in the order of the file. It returns nil if
 // there are none.
 func (c *document) err() error {
@@ -78,10 +87,10 @@ func (c *document) err() error {
 	return &explained{errors.Join(errs...).Error(), errors.Join(c.causes...)}
 }
 
-// entries returns the keys and the values of a map.
+// entries returns the keys and the values of a map. It accepts nil.
 func entries(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(key, value *yaml.Node) bool) {
-		for i := 0; n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		for i := 0; n != nil && n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
 			if !yield(n.Content[i], n.Content[i+1]) {
 				return
 			}

@@ -97,6 +97,7 @@ func (c *Content) parseKeys() (Config, *document, error) {
 		return Config{}, nil, err
 	}
 	doc.check(doc.root, reflect.TypeFor[Config](), "")
+	doc.refuseEmptyWriters()
 	if err := doc.err(); err != nil {
 		return Config{}, nil, err
 	}

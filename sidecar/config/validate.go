@@ -13,10 +13,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/session"
+	"github.com/remora-ha/remora/raft/membership"
 )
 
 // reportFunc reports an error at a key path, such as "lease.ttl".
@@ -69,11 +71,14 @@ func (c *Config) validateNodes(report reportFunc) {
 		report("nodes", "list this node with its name, Raft address and API address; for a new fleet, list all voters")
 		return
 	}
+	if len(c.Nodes) > membership.MaxVoters && !c.IsAgent() {
+		report("nodes", "a fleet has at most %d voters; run the other sidecars with `role: agent`", membership.MaxVoters)
+	}
 	names, addrs := map[string]string{}, map[string]string{}
 	for i, n := range c.Nodes {
 		at := fmt.Sprintf("nodes[%d]", i)
 		if !namePattern.MatchString(n.Name) {
-			report(at+".name", "invalid name %q; use letters, digits, - and _", n.Name)
+			report(at+".name", "invalid name %q; use at most 63 letters, digits, - and _", n.Name)
 		} else if first, twice := names[n.Name]; twice {
 			report(at+".name", "the name %q is already used by %s", n.Name, first)
 		} else {
@@ -330,7 +335,7 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	at := "clusters." + name
 	cl := c.Clusters[name]
 	if !namePattern.MatchString(name) {
-		report(at, "invalid name %q; use letters, digits, - and _", name)
+		report(at, "invalid name %q; use at most 63 letters, digits, - and _", name)
 	}
 	cl.Seeds = topology.SortAddrs(cl.Seeds)
 	c.Clusters[name] = cl
@@ -339,6 +344,9 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	}
 	if len(cl.Seeds) == 0 {
 		report(at+".seeds", "set at least one server (host:port); Remora discovers the others through it")
+	}
+	if len(cl.Seeds) > api.MaxAddresses {
+		report(at+".seeds", "a cluster has at most %d seeds; Remora discovers the other servers", api.MaxAddresses)
 	}
 	for _, seed := range cl.Seeds {
 		if other, twice := used.seeds[seed]; twice {

@@ -33,7 +33,7 @@ var limitsInCode = map[string]limitInCode{
 	"any other body":               constantIn("httpapi/server/guard.go", "maxBody"),
 	"the moves":                    constantIn("failover/model/move.go", "MaxMoves"),
 	"the rules in":                 constantIn("httpapi/server/limits.go", "maxConfirmed"),
-	"a list of addresses":          constantIn("httpapi/server/limits.go", "maxAddresses"),
+	"a list of addresses":          constantIn("api/limits.go", "MaxAddresses"),
 	"any other list":               constantIn("httpapi/server/limits.go", "maxEntries"),
 	"the patterns in the":          constantIn("httpapi/server/events.go", "maxPatterns"),
 	"the length of these":          constantIn("httpapi/server/events.go", "maxPatternBytes"),

@@ -158,6 +158,8 @@ func init() { // some of the functions read the table
 		"shift-clock": {"the time of day jumps", anyProcess, durationText, clocks, true, degrades, shiftClock},
 		"lose-relay-log": {"a crash that loses the relay logs", server, "", 0, false,
 			damages | exclusive | endsProcess, loseRelayLog},
+		"empty-relay-info": {"a crash that leaves MariaDB's relay-log.info empty", server, "", 0, false,
+			damages | exclusive | endsProcess, emptyRelayInfo},
 
 		// Faults of a part of a process.
 		"drop-connection": {"the answers on one connection are lost", anyProcess, connectionText, network, true,

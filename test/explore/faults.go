@@ -230,6 +230,11 @@ func loseRelayLog(ctx context.Context, r *run, c call) (undo, error) {
 	return nil, errors.Join(c.Kill(), r.lab.Exec(ctx, "sh", "-c", `rm -f "$0"/relay.0*`, c.db.DataDir()))
 }
 
+func emptyRelayInfo(ctx context.Context, r *run, c call) (undo, error) {
+	defer r.start(ctx, c.Process)
+	return nil, errors.Join(c.Kill(), r.lab.Exec(ctx, "truncate", "--size=0", c.db.DataDir()+"/relay-log.info"))
+}
+
 func wait(ctx context.Context, _ *run, c call) (undo, error) {
 	d, _ := time.ParseDuration(c.text) // ParseStep has checked it
 	sleep(ctx, d)

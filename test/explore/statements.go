@@ -17,7 +17,7 @@ import (
 // truths declare what Remora can observe of the actions, see [judge.Fault]. All lists are separated
 // by spaces. A test requires a row for each action that degrades the installation.
 var truths = []struct{ actions, causes, effects string }{
-	{"kill stop restart restart-with break-config lose-relay-log reinstall replace-disk remove-node",
+	{"kill stop restart restart-with break-config lose-relay-log empty-relay-info reinstall replace-disk remove-node",
 		"connection_refused sidecar_silent proxy_stopped", "other_server"},
 	{"freeze pause-host", "timeout sidecar_silent proxy_timeout", "proxy_stopped connection_limit"},
 	{"power-off", "timeout sidecar_silent", "connection_refused proxy_stopped"},

@@ -71,6 +71,8 @@ func TestEachConditionIsKeptOrChecked(t *testing.T) {
 		b, exists := breaches[row.Code]
 		switch {
 		case row.Kind == assess.Unknowable, row.Code == condition.BinlogEngine: // no lab has MariaDB 12.3
+		case row.Code == condition.EqualSettings, row.Code == condition.EqualDefinitions:
+			x.step(row.Code, func() { x.walkDifference(row.Code, b) })
 		case !exists:
 			t.Errorf("no test breaks %s", row.Code)
 		case b.only != "" && b.only != x.primary.Flavor():
@@ -157,6 +159,10 @@ func (x *conditionLab) breaches() map[string]breach {
 			}
 			x.restart(x.replica)
 		}},
+		condition.EqualSettings: {do: func() { x.sql(x.replica, "SET GLOBAL time_zone = '+09:30'") }, advises: "time_zone",
+			byHand: func() { x.sql(x.replica, "SET GLOBAL time_zone = SYSTEM") }},
+		condition.EqualDefinitions: {do: func() { x.alterOnlyReplica("a INT DEFAULT 7") }, advises: "lab.defaults",
+			byHand: func() { x.alterOnlyReplica("a INT") }},
 		condition.BinaryLog:    inOptionFile("_updates = ON", spelled.Replace("--log-slave-updates=0")),
 		condition.FlushMethod:  inOptionFile("innodb_flush_method from the option file", "--innodb-flush-method=nosync"),
 		condition.BinlogFormat: {do: func() { x.restart(x.replica, "--binlog-format=STATEMENT") }},
@@ -227,6 +233,23 @@ func (x *conditionLab) walkChecked(code string, b breach) {
 		x.awaitManaged()
 	}
 	x.awaitReadiness("without loss")
+}
+
+// walkDifference sees a difference of a replica in the status, and in the refusal of a switchover.
+func (x *conditionLab) walkDifference(code string, b breach) {
+	b.do()
+	x.doctor()
+	x.awaitRisk(code)
+	remora(x.t, x.ctx, x.f, "", "switchover", fleet.Cluster, "--to", x.replica.Addr).want(x.t, 3, b.advises)
+	b.byHand()
+	x.awaitReadiness("without loss")
+}
+
+func (x *conditionLab) alterOnlyReplica(column string) {
+	x.sql(x.primary, "CREATE TABLE IF NOT EXISTS lab.defaults (a INT)")
+	must(x.t, x.f.DB.CaughtUp(x.ctx))
+	x.sql(x.replica, doctor.WithoutBinlog(x.primary.Flavor() != lab.MariaDB, "ALTER TABLE lab.defaults MODIFY "+column)...)
+	x.restart(x.replica) // Remora then compares the tables without a pause
 }
 
 func (x *conditionLab) awaitRefusal(code string, risk model.Risk, found diagnostics.Finding) {

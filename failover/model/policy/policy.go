@@ -108,7 +108,8 @@ type ServerRule struct {
 func (r ServerRule) Matches(a topology.Addr) bool {
 	full, _ := path.Match(r.Match, string(a))
 	host, _ := path.Match(r.Match, a.Host())
-	return (full || host) && r.Tag == ""
+	isSame := r.Match == string(a) // the brackets of an IPv6 address are no pattern
+	return (full || host || isSame) && r.Tag == ""
 }
 
 // Promotion specifies whether a server should become the primary. The values are those of

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -117,9 +118,15 @@ func (p *Policy) validateStatements(bad func(key string, value any, allowed stri
 	}
 }
 
+// hostPattern has the characters of an address, and those of a shell pattern.
+var hostPattern = regexp.MustCompile(`^([a-z0-9_.:*?\\\[\]-]|\[\^)*$`)
+
 func (s *ServerRule) validate(at string, bad func(key string, value any, allowed string)) {
 	if _, err := path.Match(s.Match, ""); err != nil || s.Match+s.Tag == "" {
 		bad(at+"match", fmt.Sprintf("%q", s.Match), "a glob pattern for host or host:port, such as db-*.example.org")
+	} else if !hostPattern.MatchString(s.Match) {
+		bad(at+"match", fmt.Sprintf("%q", s.Match), "a pattern that a host can match: lower case, with only the wildcards *, ? "+
+			"and [a-z], such as 10.0.1.* or db[12]. Write one rule for each pattern")
 	}
 	if name, value, _ := strings.Cut(s.Tag, "="); s.Tag != "" && ValidateTag(name, value) != nil {
 		bad(at+"tag", fmt.Sprintf("%q", s.Tag), "the name of a tag, or name=value")

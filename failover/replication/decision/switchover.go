@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/plan"
 	"github.com/remora-ha/remora/failover/replication/promotion"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // decideSwitchover answers an operator's request with every precondition, before anything is
@@ -74,6 +75,11 @@ func primaryChecks(c *assess.Cluster) []assess.Precondition {
 		for _, r := range c.WhyStepsFail(c.Primary) {
 			r.Overridable = true
 			checks = append(checks, assess.FailedCheck("primary accepts new sessions", r))
+		}
+		if x, isRunning := xslices.Find(c.LongStatements(), model.Load.ChangesSchema); isRunning {
+			checks = append(checks, assess.FailedCheck("no schema change", *model.RefuseServer(c.PrimaryAddr, "primary",
+				"primary %s is running a schema change (%s), which a switchover would have to wait for or to end", c.PrimaryAddr, x).
+				Advising("wait for its end, and until the replicas have repeated it").Waivable()))
 		}
 		if c.Primary.IsWritableOrTop() {
 			checks = append(checks, assess.MetCheck("primary writable", fmt.Sprintf("primary %s accepts writes", c.PrimaryAddr)))

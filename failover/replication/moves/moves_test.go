@@ -74,10 +74,11 @@ func TestMovesHaveStepsOrARefusal(t *testing.T) {
 			Replica("c", stopped, scene.Has("0-1-100", "0-1-80")).SemiSync(1), "c>b", "catch_up b, catch_up b, repoint c"},
 		"below the other primary": {scene.Primary("a", scene.Feeds("b")).Replica("b", scene.Lag(time.Hour)).Replica("c"),
 			"c>b", "lag"},
-		"detach a delayed replica":   {star(scene.Delay(time.Hour)), "detach b", "channels"},
-		"detach prevents a failover": {star().SemiSync(1), "detach c", "acknowledgements"},
-		"the last acknowledger":      {star().SemiSync(1), "stop b, stop c", "acknowledgements"},
-		"observe mode":               {observed, "c>b", "observed"},
+		"detach a delayed replica":       {star(scene.Delay(time.Hour)), "detach b", "channels"},
+		"detach prevents a failover":     {star().SemiSync(1), "detach c", "acknowledgements"},
+		"the last acknowledger":          {star().SemiSync(1), "stop b, stop c", "acknowledgements"},
+		"the other one is in a downtime": {star().SemiSync(1).Downtime("b"), "stop c", "acknowledgements"},
+		"observe mode":                   {observed, "c>b", "observed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, steps, refusal := moves.Plan(assess.Of(&c.b.Case), movesOf(c.moves))

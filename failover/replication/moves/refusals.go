@@ -170,7 +170,7 @@ func refuseData(c *assess.Cluster, s, to *assess.Server) *model.Refusal {
 
 // refuseLastAcknowledger refuses to take a replica from the primary if commits would then wait.
 func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal {
-	have, want := len(otherAcknowledgers(c, s)), c.IndispensableAcknowledgers()
+	have, want := c.SpareAcknowledgers(s), c.IndispensableAcknowledgers()
 	isReceiving := s.Receives(c.PrimaryAddr) && s.IsSemiSyncReplica()
 	if have >= want || (!acknowledges(c, s) && (!isReceiving || !c.Primary.Commits.IsEnabled)) {
 		return nil
@@ -182,7 +182,7 @@ func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal 
 	return model.RefuseServer(s.Addr, "acknowledgements",
 		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr, phrase.Count(want,
 			"acknowledgement"), s.Addr, left).
-		Advising("first connect another semi-sync replica directly to the primary. %s", phrase.Capitalize(c.AdviseDegrade()))
+		Advising("first undrain another semi-sync replica, or connect one directly to the primary. %s", phrase.Capitalize(c.AdviseDegrade()))
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.
