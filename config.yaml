@@ -492,7 +492,7 @@ policy:
   # These keys apply only with `durability: semi_sync`.
   semi_sync:
     # Remora configures semi-sync on all servers. With `false`, it does so only when their roles
-    # change.
+    # change, and `blocked: degrade` has no effect.
     manage: true
     # After this time a commit continues without an acknowledgement, and can be lost.
     timeout: infinite

@@ -98,6 +98,8 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 		b.field("Reverted", warn, c.Availability.Reverted)
 	}
 	b.field("Paused", plain, pauseWords(b.page, c, s.TakenAt))
+	b.field("Alone", warn, phrase.When(!c.AloneSince.IsZero() && c.Next.Code != "PrimaryAlone",
+		"since %s; the commits since then may exist only on the primary", b.clock(c.AloneSince, s.TakenAt)))
 	b.field("Failover", plain, readinessInBrief(c))
 	b.field("Also", plain, othersInBrief(s, c))
 	const footer = 2
@@ -308,7 +310,7 @@ func viewPrimaries(p *page, s *api.Status) {
 // isExplained reports whether the first lines of the screen already describe a finding.
 func isExplained(c *api.ClusterStatus, x *model.Finding) bool {
 	switch {
-	case x.Code == c.Next.Code || x.Code == "Paused":
+	case x.Code == c.Next.Code || x.Code == "Paused" || x.Code == "PrimaryAlone":
 		return true
 	case !c.Writes.Possible.IsNormal() && x.Server == c.Primary:
 		return true

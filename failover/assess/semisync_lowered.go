@@ -65,9 +65,12 @@ func (c *Cluster) AdviseDegrade() string {
 	switch {
 	case c.Policy.Durability != policy.SemiSync:
 		return "otherwise turn semi-sync off on the primary"
+	case !c.Policy.SemiSync.Manage:
+		return "to let the primary work alone while no replica is left, set `semi_sync: {manage: true, blocked: degrade}` " +
+			"in the policy"
 	case !c.Degrades():
-		return "to let the primary work alone while no replica is left, set `semi_sync.blocked: degrade` in the policy, " +
-			"and run `remora config apply`"
+		return "to let the primary work alone while no replica is left, run `remora config set " + c.Snapshot.Cluster +
+			" semi_sync.blocked degrade`"
 	case c.LacksLonePrimary:
 		return "to let `degrade` do without that replica, run `remora fleet upgrade`"
 	}

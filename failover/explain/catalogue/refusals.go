@@ -80,7 +80,7 @@ var refusals = []model.Problem{
 		Rule: "durability", IsWaivable: true,
 		RefusalTitle: "Semi-sync durability cannot be guaranteed",
 		Meaning:      "Acknowledged transactions could be lost.",
-		Remedy:       "Start the missing replicas or the old primary.",
+		Remedy:       "Start the missing replicas or the old primary. If they will not return, `remora failover` accepts the loss.",
 		Effect: "acknowledged transactions that SERVER lacks are lost, and its commits wait only for the replicas " +
 			"that can follow it",
 	},

@@ -65,7 +65,8 @@ func isPlannedObstacle(c *assess.Cluster, no model.Refusal) bool {
 	if no.Rule == model.RuleTooFewReplicas && len(c.Others()) <= c.Policy.WaitCount {
 		return false // it has too few replicas even with all of them
 	}
-	lacksServers := no.Rule == model.RuleNoCandidate || isOfSemiSync(no)
+	isForLonePrimary := no.Rule == model.RuleAntiFlap && c.WhyAlone() != nil
+	lacksServers := no.Rule == model.RuleNoCandidate || isOfSemiSync(no) || isForLonePrimary
 	return isOutOfService(c, no.Subject) || (lacksServers && lacksOnlyPlanned(c))
 }
 

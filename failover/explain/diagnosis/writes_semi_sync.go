@@ -35,7 +35,7 @@ func writesThatWait(c *assess.Cluster) model.Writes {
 	if why := c.WhyProxyEndsWaits(); why != nil {
 		wait = "Commits are waiting for a semi-sync acknowledgement, but can succeed without one: " + why.String() + "."
 	}
-	if c.Degrades() {
+	if c.Degrades() && !c.Observed {
 		wait = phrase.Sentence("commits are waiting for a semi-sync acknowledgement; " + repair.BlockedResolution(c))
 		if c.RefuseInactive() == nil && c.Primary.WhyNeverAlone() == nil {
 			actions = nil
@@ -85,7 +85,7 @@ func whyReplicasAreAway(c *assess.Cluster) absence {
 	var causes []string
 	var actions []advice.Action
 	var manual, stopped, away, silent []topology.Addr
-	var repairs, starts []advice.Action
+	var repairs, starts, returns []advice.Action
 	for _, s := range c.Others() {
 		switch src, stops := s.StoppedChannel(); {
 		case !s.Fresh():
@@ -109,18 +109,50 @@ func whyReplicasAreAway(c *assess.Cluster) absence {
 			causes = append(causes, phrase.Sentence(fmt.Sprintf("%s cannot connect to the primary: %s", s.Addr,
 				s.ChannelTo(c.PrimaryAddr).IOError)))
 			actions = append(actions, repairConnection(c, s, s.ChannelTo(c.PrimaryAddr)))
+		case !s.IsReplica():
+			causes = append(causes, fmt.Sprintf("%s is not a replica.", s.Addr))
+			returns = append(returns, returnAsReplica(c, s)...)
 		case !s.Receives(c.PrimaryAddr):
 			silent, actions = append(silent, s.Addr), append(actions, reconnect(c, s)...)
+		case s.CanAcknowledge() && !s.IsSemiSyncReplica() && (c.Observed || !c.Policy.SemiSync.Manage):
+			causes = append(causes, fmt.Sprintf("Semi-sync is off on %s, and Remora does not manage it.", s.Addr))
+			actions = append(actions, enableAcknowledgements(c, s))
 		}
 	}
 	causes = slices.Concat(causes, sentenceAbout(manual, "Replication was stopped manually on %s."),
 		sentenceAbout(stopped, "Replication is stopped on %s."), sentenceAbout(away, "Remora cannot reach %s."),
 		sentenceAbout(silent, "Binary log events from the primary are not reaching %s."))
-	actions = slices.Concat(actions, starts, repairs)
+	actions = slices.Concat(actions, starts, repairs, returns)
 	if len(silent) > 0 {
 		actions = append(actions, checkNetwork(topology.JoinAddrs(silent), c.PrimaryAddr))
 	}
 	return absence{causes, actions, len(manual)+len(stopped) > 0, len(away) > 0}
+}
+
+// returnAsReplica proposes what the findings about a server without a source propose.
+func returnAsReplica(c *assess.Cluster, s *assess.Server) []advice.Action {
+	switch {
+	case s.Record.Manual.IsSuspended():
+		return []advice.Action{advice.AttachReplica.On(s.Addr)}
+	case needsClone(c, s):
+		return nil // see restoreReplica
+	case !s.Below(c.Primary).Ahead().Empty():
+		return []advice.Action{read("docs/on-call/after-failover.md#a-diverged-server", s.Addr).
+			Using(fmt.Sprintf("remora server rejoin %s %s --discard --dry-run", c.Snapshot.Cluster, s.Addr.ShellWord())).
+			Saying("see whether Remora can revert the transactions that only %s has", s.Addr)}
+	}
+	return []advice.Action{advice.Rejoin.On(s.Addr)}
+}
+
+// enableAcknowledgements proposes the statements that let a replica acknowledge. A restart of the
+// server ends their effect.
+func enableAcknowledgements(c *assess.Cluster, s *assess.Server) advice.Action {
+	name := "rpl_semi_sync_slave_enabled"
+	if _, exists := s.Setup().Variables["rpl_semi_sync_replica_enabled"]; exists {
+		name = "rpl_semi_sync_replica_enabled"
+	}
+	start := c.Traits.StartReplica + " IO_THREAD"
+	return advice.EnableSemiSync.On(s.Addr).Running("SET GLOBAL %s = ON; %s; %s", name, strings.Replace(start, "START", "STOP", 1), start)
 }
 
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to

@@ -44,6 +44,7 @@ const (
 	SetReadOnly      Kind = "set_read_only"
 	StartReplication Kind = "start_replication"
 	Reconnect        Kind = "reconnect"
+	EnableSemiSync   Kind = "enable_semi_sync"
 	RemoveSource     Kind = "remove_source"
 	ChangeServerID   Kind = "change_server_id"
 	RelaxStrictMode  Kind = "relax_strict_mode"
@@ -172,6 +173,7 @@ var kinds = []Info{
 	{Kind: SetReadOnly, IsForMany: true, Text: "Make SERVER read-only. DETAIL"},
 	{Kind: StartReplication, IsForMany: true, Text: "Start replication on SERVER, unless it was stopped on purpose."},
 	{Kind: Reconnect, Text: "Restart the IO thread on SERVER, because its connection may be dead."},
+	{Kind: EnableSemiSync, Text: "Let SERVER acknowledge commits. Repeat that after each of its restarts."},
 	{Kind: RemoveSource, Cost: Interrupts, Text: "Remove the replication source of SERVER. DETAIL"},
 	{Kind: ChangeServerID, Text: "DETAIL Change the server_id of SERVER now, and then in its option file."},
 	{Kind: RelaxStrictMode, Text: "Disable gtid_strict_mode on SERVER until the failover has ended, so that its " +

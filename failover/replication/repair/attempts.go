@@ -41,6 +41,8 @@ func Due(c *assess.Cluster, step model.Step) bool {
 		return false
 	case step.Limits.LowersWait: // writes wait for it
 		wait = min(wait, time.Second)
+	case isNeededAnew(step, t) && step.Kind == model.SetSemiSync && !c.Degrades(): // no lowering will follow
+		wait = min(wait, time.Second)
 	case isNeededAnew(step, t): // a slow attempt to connect must get the time to succeed
 		wait <<= min(max(0, t.Count-1), 3)
 	case !step.RetriesForever():

@@ -14,7 +14,7 @@ import (
 
 // repairPasswordOrHeartbeatPeriod repoints a replica to its present source, which sets the
 // heartbeat period of the policy and the current password. Only one replica at a time reconnects,
-// and none that commits wait for.
+// and none that commits wait for, unless the primary may run alone.
 func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 	if !c.Primary.Fresh() || !c.Primary.IsWritableOrTop() ||
 		c.Primary.IsReplica() {
@@ -102,7 +102,7 @@ const keepsUp = time.Second
 func canBeRepointed(c *assess.Cluster, r *assess.Server) bool {
 	src := r.ChannelTo(c.PrimaryAddr)
 	lag, known := r.TimeToCatchUp()
-	needed := c.Policy.Durability == policy.SemiSync &&
+	needed := c.Policy.Durability == policy.SemiSync && !c.MayRunAlone(c.Primary) &&
 		len(c.Acknowledgers(c.PrimaryAddr)) <= c.WaitCount(c.Primary)
 	if needed || !r.MayBeMoved() || c.ActiveRejoin(r.Addr) != nil {
 		return false

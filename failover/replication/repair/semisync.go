@@ -127,8 +127,8 @@ func BlockedResolution(c *assess.Cluster) string {
 	case c.Policy.Durability != policy.SemiSync:
 		return "the policy does not require semi-sync. Start the replicas, or disable semi-sync on the primary with " +
 			"`SET GLOBAL rpl_semi_sync_source_enabled=0` (on MariaDB, the variable is rpl_semi_sync_master_enabled)"
-	case !c.Policy.SemiSync.Manage:
-		return "Remora does not manage semi-sync in this cluster. Start the replicas to unblock the commits"
+	case !c.Policy.SemiSync.Manage, c.Observed:
+		return "Remora does not manage semi-sync in this cluster. Start the replicas with semi-sync to unblock the commits"
 	case c.Degrades():
 		return describeLowering(c)
 	}
