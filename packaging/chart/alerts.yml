@@ -62,6 +62,30 @@ groups:
             `remora recovery ack {{ $labels.cluster }}` ends this alert.
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md#rejoin-the-old-primary
 
+      # Most failovers are over before any other alert fires.
+      - alert: RemoraFailover
+        expr: >-
+          time() - max by (job, cluster) (last_over_time(remora_cluster_last_recovery_timestamp_seconds{kind="failover"}[1m])) < 900
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cluster }} has had a failover"
+          description: "`remora recovery list` shows its cause and its result."
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/after-failover.md
+
+      # Remora cannot see the disks of the databases. This rule needs node_exporter on their hosts, with the label
+      # `role: database`. It fires if a file system is nearly full, or would be full within four hours.
+      - alert: RemoraDatabaseDiskFills
+        expr: >-
+          node_filesystem_avail_bytes{role="database", fstype!~"tmpfs|squashfs"} / node_filesystem_size_bytes < 0.05
+          or (node_filesystem_avail_bytes{role="database", fstype!~"tmpfs|squashfs"} / node_filesystem_size_bytes < 0.4
+          and predict_linear(node_filesystem_avail_bytes{role="database"}[30m], 4 * 3600) < 0)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.mountpoint }} on {{ $labels.instance }} has only {{ $value | humanizePercentage }} left"
+          description: A full disk stops the commits of a primary, and the replication of a replica.
+          runbook_url: https://github.com/remora-ha/remora/blob/main/docs/operate/monitoring.md#prometheus-alerts-and-grafana
+
       # A reboot of the replica takes less. With last_over_time, a change of the leader does not end the alert.
       - alert: RemoraPrimaryAlone
         expr: >-

@@ -3758,8 +3758,8 @@ export interface components {
             durability: string;
             /**
              * Format: date-time
-             * @description AloneSince is since when the commits of the primary may exist only once. It is omitted unless the
-             *     primary is alone.
+             * @description AloneSince is since when the commits of the primary may exist only once. It is omitted unless
+             *     the primary is alone.
              */
             alone_since?: string;
             /** @description Readiness is the result of the last preflight of a failover. */
@@ -4449,6 +4449,8 @@ export interface components {
             consumers?: string[];
             /** @description LacksDoubts is true until the data format of the fleet can store doubts. */
             lacks_doubts?: boolean;
+            /** @description LacksColumnDoubts is true until it can store [DoubtColumnsMissing]. */
+            lacks_column_doubts?: boolean;
             /** @description LacksLonePrimary is true until it can store a [LoweredWait]. */
             lacks_lone_primary?: boolean;
             /** @description Last is the last ended recovery that had started. */
@@ -5308,7 +5310,7 @@ export interface components {
         PolicyException: {
             /** @description Condition is the code of the condition, such as "table_engine". */
             condition: string;
-            /** @description Name is a shell pattern for the table, account, hostgroup, server or node that is accepted. */
+            /** @description Name is a shell pattern for the table, variable, account, hostgroup, server or node. */
             name: string;
         };
         /** @description Heartbeat specifies how the leader measures whether the primary commits, and how far replicas lag. */
@@ -6365,7 +6367,10 @@ export interface components {
             excluded?: components["schemas"]["OutsideAcks"];
             /** @description Lowered is set if the primary may have confirmed commits with too few acknowledgements. */
             lowered?: components["schemas"]["LoweredWait"];
-            /** @description HasManagedSemiSync is true if the primary has its semi-sync from the policy, and not from a person. */
+            /**
+             * @description HasManagedSemiSync is true if the primary has its semi-sync from the policy, and not from a
+             *     person.
+             */
             has_managed_semi_sync?: boolean;
             /**
              * @description WasDetached is true if a promotion has removed the sources of the primary. A server does not
@@ -6531,6 +6536,12 @@ export interface components {
             has_more?: boolean;
             /** @description Found are the sought tables that it has. */
             found?: string[];
+            /** @description AreDefinitionsCompared is like IsCompared, for columns and unique keys. */
+            are_definitions_compared?: boolean;
+            /** @description Differences has one entry for each table that it defines in another way. */
+            differences?: components["schemas"]["TableDifference"][];
+            /** @description LackColumns are those of these tables in which it lacks a column. */
+            lack_columns?: string[];
             /** @description Error is the reason why tables could not be listed. */
             error?: string;
         };
@@ -6963,6 +6974,17 @@ export interface components {
             /** @description FailedReaders are the replicas that a proxy has recently failed to use. */
             failed_readers?: components["schemas"]["FailedReader"][];
         };
+        /** @description TableDifference is a column or a unique key of the primary that is not equal on a replica. */
+        TableDifference: {
+            /** @description Table is "DATABASE.TABLE". */
+            table: string;
+            /** @description Part names the column or the key. */
+            part: string;
+            /** @description OnPrimary is its definition on the primary. */
+            on_primary: string;
+            /** @description OnReplica is its definition on the replica; empty if that lacks it. */
+            on_replica?: string;
+        };
         /** @description TableEngine is a table with its storage engine. */
         TableEngine: {
             /** @description Database is the database of the table. */
@@ -6978,6 +7000,8 @@ export interface components {
             primary: string;
             /** @description Cost is how long the primary needed to list its tables. */
             cost?: string;
+            /** @description DefinitionsError is the reason why it could not list them. */
+            definitions_error?: string;
             /** @description Servers has an entry for the primary, and for each replica of the question. */
             servers?: components["schemas"]["ServerTables"][];
         };
@@ -8505,6 +8529,7 @@ export type Stopped = components['schemas']['Stopped'];
 export type Strangers = components['schemas']['Strangers'];
 export type Suspended = components['schemas']['Suspended'];
 export type Symptoms = components['schemas']['Symptoms'];
+export type TableDifference = components['schemas']['TableDifference'];
 export type TableEngine = components['schemas']['TableEngine'];
 export type TableNames = components['schemas']['TableNames'];
 export type Taint = components['schemas']['Taint'];
