@@ -13,8 +13,6 @@ const (
 	// MaxText limits a name or a text in a request, in bytes. Every sidecar keeps hundreds of them in
 	// memory.
 	MaxText = 1000
-	// MaxAddresses limits a list of addresses. A cluster cannot have more servers.
-	MaxAddresses = 1000
 	// maxPath limits the whole path of a request, in bytes.
 	maxPath = 4 << 10
 	// poolInstances is the parameter of orchestrator's API that lists the servers of a pool. The limit

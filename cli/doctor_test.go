@@ -48,7 +48,7 @@ func TestDoctor(t *testing.T) {
 		"an error":                    {reports: []diagnostics.Report{reportOf(diagnostics.Error, diagnostics.Unknown)}, args: "doctor", code: exitUnhealthy, texts: []string{"1 error, 1 incomplete check. A failover may fail", "Why  Because of error.", "Do   Do error."}},
 		"a warning":                   {reports: []diagnostics.Report{reportOf(diagnostics.Warning)}, args: "doctor --json", code: exitUnhealthy, texts: []string{`"severity": "warning"`}},
 		"a paused cluster":            {reports: []diagnostics.Report{paused}, args: "doctor", code: exitUnhealthy, texts: []string{"1 warning. Remora will not fail over these paused clusters: main."}},
-		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. Remora cannot tell whether a failover would work."}},
+		"an incomplete check":         {reports: []diagnostics.Report{reportOf(diagnostics.Unknown, diagnostics.Hint)}, args: "doctor", code: exitUnchecked, texts: []string{"1 incomplete check, 1 hint. The incomplete checks can hide a problem."}},
 		"two arguments":               {reports: []diagnostics.Report{well}, args: "doctor a b", code: exitError, texts: []string{"usage: remora doctor [CLUSTER]"}},
 		"fix without terminal":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", code: exitRefused, texts: []string{"SET PERSIST sync_binlog = 1", "add --yes"}},
 		"fix is not confirmed":        {reports: []diagnostics.Report{fixableReport()}, args: "doctor --fix", interactive: true, in: "\n", code: exitRefused, texts: []string{"[y/N]", "nothing was changed"}},

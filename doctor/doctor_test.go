@@ -69,6 +69,16 @@ var sicknesses = []sick{
 	{"durability", diagnostics.Warning, "b:3306", "sync_binlog is 0", "SET GLOBAL sync_binlog = 1", all(keeping, main(1, unsynced("sync_binlog", "0", "CONFIG")))},
 	{"durability", diagnostics.Error, "b:3306", "commit is 2", "",
 		all(keeping, main(1, unsynced("innodb_flush_log_at_trx_commit", "2", "CONFIG")))}, // without SUPER
+	{"equal_settings", diagnostics.Warning, "b:3306", "sql_mode is ANSI, but empty on the primary", "",
+		all(main(0, variable("sql_mode", "")), main(1, variable("sql_mode", "ANSI")))},
+	{"equal_settings", diagnostics.Hint, "b:3306", "other values of max_connections", "",
+		all(main(0, variable("max_connections", "500")), main(1, variable("max_connections", "151")))},
+	{"equal_definitions", diagnostics.Warning, "b:3306", "column a is bigint", "", func(f *Facts) {
+		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "equal_definitions", Server: "b:3306", Message: "column a is bigint"}}
+	}},
+	{"unused_rule", diagnostics.Warning, "policy.servers", `"db9*" matches no server`, "", func(f *Facts) {
+		f.Clusters[0].Policy.Servers = []policy.ServerRule{{Match: "y"}, {Match: "db9*", Promotion: policy.MustNot}}
+	}},
 	{"flush_method", diagnostics.Error, "b:3306", "is nosync", "", main(1, variable("innodb_flush_method", "nosync"))},
 	{"binlog_filters", diagnostics.Error, "a:3306", "has filters", "", func(f *Facts) {
 		f.Clusters[0].Readiness.Risks = []model.Risk{{Condition: "binlog_filters", Server: "a:3306", Message: "it has filters"}}

@@ -28,9 +28,9 @@ const (
 	columnsQuery = "SELECT TABLE_SCHEMA, TABLE_NAME, CONCAT('column ', COLUMN_NAME), CONCAT_WS(' ', COLUMN_TYPE, COLLATION_NAME, " +
 		"IF(IS_NULLABLE = 'NO', 'NOT NULL', NULL), CONCAT('DEFAULT ', NULLIF(COLUMN_DEFAULT, 'NULL')), NULLIF(EXTRA, ''), " +
 		"NULLIF(GENERATION_EXPRESSION, ''), CONCAT('at position ', ORDINAL_POSITION)) FROM information_schema.COLUMNS WHERE %s"
-	uniqueKeysQuery = "SELECT TABLE_SCHEMA, TABLE_NAME, CONCAT('the key (', COALESCE(GROUP_CONCAT(COLUMN_NAME ORDER BY SEQ_IN_INDEX), " +
-		"'an expression'), ')'), 'unique' FROM information_schema.STATISTICS WHERE NON_UNIQUE = 0 AND %s " +
-		"GROUP BY TABLE_SCHEMA, TABLE_NAME, INDEX_NAME"
+	uniqueKeysQuery = "SELECT TABLE_SCHEMA, TABLE_NAME, CONCAT('the key (', " +
+		"COALESCE(GROUP_CONCAT(COLUMN_NAME ORDER BY SEQ_IN_INDEX), 'an expression'), ')'), 'unique' " +
+		"FROM information_schema.STATISTICS WHERE NON_UNIQUE = 0 AND %s GROUP BY TABLE_SCHEMA, TABLE_NAME, INDEX_NAME"
 )
 
 func (a *actor) listDefinitions(ctx context.Context) (definitions, error) {

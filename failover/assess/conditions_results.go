@@ -89,6 +89,7 @@ func (c *Cluster) noteMissingColumns(s *Server, t *model.ServerTables) {
 	if len(t.LackColumns) > 0 && !c.LacksColumnDoubts {
 		tables = slices.Compact(slices.Sorted(slices.Values(tables)))
 		s.Record.Doubts = s.Record.Doubts.With(model.Doubt{Kind: model.DoubtColumnsMissing, Since: c.Snapshot.TakenAt,
-			Other: c.PrimaryAddr, Tables: tables[:min(len(tables), model.MaxMissingTables)], HasMore: len(tables) > model.MaxMissingTables})
+			Other: c.PrimaryAddr, Tables: tables[:min(len(tables), model.MaxMissingTables)],
+			HasMore: len(tables) > model.MaxMissingTables})
 	}
 }

@@ -133,7 +133,7 @@ func (f bodyField) checkObject(v reflect.Value) error {
 func (f bodyField) checkEntries(v reflect.Value) error {
 	limit := cmp.Or(entryLimits[f.name], maxEntries)
 	if v.Type().Elem() == reflect.TypeFor[topology.Addr]() {
-		limit = api.MaxAddresses
+		limit = topology.MaxAddresses
 	}
 	if v.Len() > limit {
 		return fmt.Errorf("%w: %s has %d entries: the limit is %d", api.ErrBadInput, f.name, v.Len(), limit)

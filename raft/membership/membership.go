@@ -22,9 +22,6 @@ import (
 	"github.com/remora-ha/remora/failover/model/reason"
 )
 
-// MaxVoters is the highest number of voters in a fleet.
-const MaxVoters = 7
-
 // Member is a node that is in the ledger, in Raft's configuration, or in both. A node whose disk
 // was replaced is two members with the same name.
 type Member struct {

@@ -13,12 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/hookenv"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/mysql/session"
-	"github.com/remora-ha/remora/raft/membership"
 )
 
 // reportFunc reports an error at a key path, such as "lease.ttl".
@@ -71,8 +69,8 @@ func (c *Config) validateNodes(report reportFunc) {
 		report("nodes", "list this node with its name, Raft address and API address; for a new fleet, list all voters")
 		return
 	}
-	if len(c.Nodes) > membership.MaxVoters && !c.IsAgent() {
-		report("nodes", "a fleet has at most %d voters; run the other sidecars with `role: agent`", membership.MaxVoters)
+	if len(c.Nodes) > topology.MaxVoters && !c.IsAgent() {
+		report("nodes", "a fleet has at most %d voters; run the other sidecars with `role: agent`", topology.MaxVoters)
 	}
 	names, addrs := map[string]string{}, map[string]string{}
 	for i, n := range c.Nodes {
@@ -345,8 +343,8 @@ func (c *Config) validateCluster(name string, used usedValues, report reportFunc
 	if len(cl.Seeds) == 0 {
 		report(at+".seeds", "set at least one server (host:port); Remora discovers the others through it")
 	}
-	if len(cl.Seeds) > api.MaxAddresses {
-		report(at+".seeds", "a cluster has at most %d seeds; Remora discovers the other servers", api.MaxAddresses)
+	if len(cl.Seeds) > topology.MaxAddresses {
+		report(at+".seeds", "a cluster has at most %d seeds; Remora discovers the other servers", topology.MaxAddresses)
 	}
 	for _, seed := range cl.Seeds {
 		if other, twice := used.seeds[seed]; twice {

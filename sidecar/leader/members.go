@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/raft/consensus"
@@ -138,9 +139,9 @@ func (t *Term) refuseAdmission(h peer.Hello, state *ledger.State) *reason.Reason
 			"start the sidecar again")
 	case h.Format < state.Version:
 		return reason.Newf("this node does not support format version %d; upgrade Remora on this node", state.Version)
-	case len(others) >= membership.MaxVoters:
+	case len(others) >= topology.MaxVoters:
 		return reason.Newf("a fleet can have at most %d voters; use `role: agent` to add more "+
-			"proxies", membership.MaxVoters)
+			"proxies", topology.MaxVoters)
 	case isKnown && old.API != h.API: // the proxy at the old address may still route writes
 		return reason.Newf("the fleet already has a node named %s at %s; use another name, or run `remora node remove "+
 			"%[1]s`",

@@ -33,7 +33,7 @@ var limitsInCode = map[string]limitInCode{
 	"any other body":               constantIn("httpapi/server/guard.go", "maxBody"),
 	"the moves":                    constantIn("failover/model/move.go", "MaxMoves"),
 	"the rules in":                 constantIn("httpapi/server/limits.go", "maxConfirmed"),
-	"a list of addresses":          constantIn("api/limits.go", "MaxAddresses"),
+	"a list of addresses":          constantIn("failover/model/topology/sizes.go", "MaxAddresses"),
 	"any other list":               constantIn("httpapi/server/limits.go", "maxEntries"),
 	"the patterns in the":          constantIn("httpapi/server/events.go", "maxPatterns"),
 	"the length of these":          constantIn("httpapi/server/events.go", "maxPatternBytes"),
@@ -44,7 +44,7 @@ var limitsInCode = map[string]limitInCode{
 	"the connections":              constantIn("httpapi/access/limits.go", "maxUnauthenticated"),
 	"the browser sessions":         constantIn("httpapi/server/session.go", "maxSessions"),
 
-	"voters |":                constantIn("raft/membership/membership.go", "MaxVoters"),
+	"voters |":                constantIn("failover/model/topology/sizes.go", "MaxVoters"),
 	"voters and agents":       constantIn("sidecar/reporting/agents.go", "maxAgents"),
 	"the servers of":          constantIn("sidecar/leader/discovery/discovery.go", "MaxServers"),
 	"the tags of":             constantIn("failover/model/policy/properties.go", "MaxTags"),

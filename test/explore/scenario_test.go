@@ -38,7 +38,7 @@ func TestAGeneratedScenarioIsReplayedByItsFile(t *testing.T) {
 		}
 	}
 	for name, a := range actions {
-		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", healAction}, name)
+		isForFiles := slices.Contains([]string{"sql", "session", "run", "replicate", "wait", "empty-relay-info", healAction}, name)
 		isRoutineWork := a.needs&tools != 0 || name == "slow-alter" || name == "hot-rows"
 		if !used[name] && a.effect&expects == 0 && !isForFiles && !isRoutineWork {
 			t.Errorf("the generator never uses %s", name)

@@ -152,7 +152,8 @@ func enableAcknowledgements(c *assess.Cluster, s *assess.Server) advice.Action {
 		name = "rpl_semi_sync_replica_enabled"
 	}
 	start := c.Traits.StartReplica + " IO_THREAD"
-	return advice.EnableSemiSync.On(s.Addr).Running("SET GLOBAL %s = ON; %s; %s", name, strings.Replace(start, "START", "STOP", 1), start)
+	stop := strings.Replace(start, "START", "STOP", 1)
+	return advice.EnableSemiSync.On(s.Addr).Running("SET GLOBAL %s = ON; %s; %s", name, stop, start)
 }
 
 // whyNoAcknowledgement returns the reasons why replicas do not acknowledge, and proposes what to

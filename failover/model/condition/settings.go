@@ -62,9 +62,15 @@ var individual = []string{
 	"*_skip_counter", "*time_zone*", "innodb_buffer_pool_*_now", "innodb_version", "build_id",
 }
 
-// MayDiffer reports whether it is normal that a variable differs between the servers of a cluster.
+// checkedAlone are patterns for the variables that the doctor checks on each server.
+var checkedAlone = []string{
+	"binlog_row_image", "enforce_gtid_consistency", "slave_net_timeout", "replica_net_timeout", "slave_parallel_*",
+	"replica_parallel_*", "*_preserve_commit_order", "skip_slave_start", "skip_replica_start",
+}
+
+// MayDiffer reports whether a difference of a variable between two servers is not worth a hint.
 func MayDiffer(name string) bool {
-	return slices.ContainsFunc(individual, func(pattern string) bool {
+	return slices.ContainsFunc(slices.Concat(individual, checkedAlone), func(pattern string) bool {
 		matches, _ := path.Match(pattern, name)
 		return matches
 	})

@@ -182,7 +182,8 @@ func refuseLastAcknowledger(c *assess.Cluster, s *assess.Server) *model.Refusal 
 	return model.RefuseServer(s.Addr, "acknowledgements",
 		"each commit on %s waits for %s. Without %s, %s would be left to acknowledge commits", c.PrimaryAddr, phrase.Count(want,
 			"acknowledgement"), s.Addr, left).
-		Advising("first undrain another semi-sync replica, or connect one directly to the primary. %s", phrase.Capitalize(c.AdviseDegrade()))
+		Advising("first undrain another semi-sync replica, or connect one directly to the primary. %s",
+			phrase.Capitalize(c.AdviseDegrade()))
 }
 
 // refuseDetach refuses a detach that attach cannot revert, or that prevents automatic failovers.

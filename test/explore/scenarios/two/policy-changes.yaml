@@ -13,4 +13,7 @@ steps:
   - expect-command replica attach {db1} | exit code 0
   - expect-readiness ready
   - expect-command config set main semi_sync.manage false | exit code 0
+  - and restart db1
+  - expect-advice enable_semi_sync
+  - expect-writes
   - expect-no-loss

@@ -1,4 +1,4 @@
-package assess_test
+package promotion_test
 
 import (
 	"strings"
@@ -18,9 +18,11 @@ type variables = map[string]string
 // withSettings gives b other variables than the primary and c.
 func withSettings(ofPrimary, ofB variables) *scene.Builder {
 	b := scene.Three().SemiSync(1)
-	read(b, "a", model.ServerSetup{Variables: ofPrimary})
-	read(b, "c", model.ServerSetup{Variables: ofPrimary})
-	return read(b, "b", model.ServerSetup{Variables: ofB})
+	for name, values := range map[string]variables{"a": ofPrimary, "b": ofB, "c": ofPrimary} {
+		setup := model.ServerSetup{BootID: b.Inst(name).State.BootID(), Variables: values}
+		b.Case.ServerTests = append(b.Case.ServerTests, model.ServerTest{Server: scene.At(name), At: scene.Noon, Setup: setup})
+	}
+	return b
 }
 
 func TestWhichSettingsChangeResults(t *testing.T) {
@@ -60,7 +62,8 @@ func TestWhichSettingsChangeResults(t *testing.T) {
 }
 
 func TestANewLeaderPromotesADifferentReplicaLast(t *testing.T) {
-	b := withSettings(variables{"sql_mode": ""}, variables{"sql_mode": "ANSI"}).Rule("b", policy.ServerRule{Promotion: policy.Prefer})
+	b := withSettings(variables{"sql_mode": ""}, variables{"sql_mode": "ANSI"})
+	b.Rule("b", policy.ServerRule{Promotion: policy.Prefer})
 	b.Case.Records, b.Case.ServerTests = scene.RecordsAfter(&b.Case), nil
 	best := func(c *assess.Cluster) topology.Addr {
 		return promotion.Choose(c, promotion.Criteria{Kind: model.KindFailover}).Best.Addr
