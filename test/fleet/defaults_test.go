@@ -36,7 +36,7 @@ func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	}
 
 	awaitStatus(fleet.Cluster, "working replicas without a delay")
-	remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster).want(t, 3, "semi_sync.blocked: degrade")
+	remora(t, ctx, f, "", "cluster", "manage", fleet.Cluster).want(t, 3, "semi_sync.blocked degrade")
 	must(t, f.DB.Servers[2].Exec(ctx, "START REPLICA"))
 	awaitStatus(fleet.Cluster, "ready, without loss")
 	if seen := load.Window(began, time.Now()); len(seen.Failures) > 0 {
@@ -60,8 +60,11 @@ func TestWithTheDefaultsAClusterIsCheckedAndLosesNothing(t *testing.T) {
 	shop, err := f.Lab.Topology(ctx, fleet.AsInTheTutorial(lab.Spec{Name: "shop", Servers: 2}))
 	must(t, err)
 	must(t, routeTo(ctx, f.Proxies[0], 30, r.To))
-	remora(t, ctx, f, "", strings.Fields("cluster add shop --writer-hostgroup 30 --reader-hostgroup 40 --seed "+
-		shop.Primary().Addr)...).want(t, 0, "durability semi_sync")
+	add := strings.Fields("cluster add shop --writer-hostgroup 30 --reader-hostgroup 40 --seed " + shop.Primary().Addr)
+	if out := remora(t, ctx, f, "", add...); out.code == 0 || !mentions(out.stderr, "--blocked") {
+		t.Errorf("a script need not choose for two servers: %+v", out)
+	}
+	remora(t, ctx, f, "", append(add, "--blocked", "wait")...).want(t, 0, "durability semi_sync")
 	awaitStatus("shop", "outside of this cluster")
 	remora(t, ctx, f, "", "cluster", "manage", "shop", "--force").want(t, 3, "outside of this cluster")
 	remora(t, ctx, f, "", "cluster", "remove", "shop", "--yes").want(t, 0)
