@@ -149,6 +149,8 @@ func expression(expr string) func(in *Instance) (string, bool) {
 	case upper == "1", strings.HasPrefix(upper, "GET_LOCK("), strings.HasPrefix(upper,
 		"IS_USED_LOCK("): // there is one leader
 		return fixed("1")
+	case strings.HasPrefix(upper, "TIME_FORMAT(TIMEDIFF("):
+		return fixed("00:00")
 	case upper == "UUID()":
 		return func(in *Instance) (string, bool) { return in.uuid, false }
 	case strings.HasPrefix(upper, "(SELECT UNIX_TIMESTAMP() - "):
