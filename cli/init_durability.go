@@ -55,7 +55,7 @@ func (a *app) askForBlocked(ctx context.Context, flag string, isOpenQuestion boo
 		return "", nil
 	case !a.interactive:
 		return "", errors.New("--blocked is missing; nothing was changed\n" + blockedChoices +
-			"\nWe recommend --blocked degrade.")
+			"\nWe recommend --blocked degrade")
 	}
 	_, _ = fmt.Fprintf(a.err, "%s\nWe recommend degrade.\n", blockedChoices)
 	return a.askUntilValid(ctx, "blocked", "Without a replica", string(policy.BlockedDegrade), checkBlocked)
