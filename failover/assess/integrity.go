@@ -107,7 +107,11 @@ func ownTransactionsLost(from, s *Server) gtid.Set {
 		return gtid.Set{}
 	}
 	// On MariaDB only those after the server's position count: it may have the others from a backup.
-	return keepOrigin(source.Executed, s).Union(st.Executed).Heads().Subtract(st.Executed)
+	lost := keepOrigin(source.Executed, s).Union(st.Executed).Heads().Subtract(st.Executed)
+	if s.Traits.CanInject { // the primary has reserved these with its own server_id
+		return lost.Subtract(s.cluster.Records.RemovedGTIDs())
+	}
+	return lost
 }
 
 // acceptsOwnTransactions reports whether a server does not skip transactions with its own server_id
