@@ -82,8 +82,13 @@ func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage
 	if r.acceptsLoss || !opts.Topology.Server.SemiSync {
 		want = model.ReadyWithLoss
 	}
-	return &stage{Run: r, f: f}, lab.Eventually(ctx, "a failover is "+string(want), pace, func() (bool, string) {
-		status, err := f.Status(ctx)
+	s := &stage{Run: r, f: f}
+	return s, s.awaitReadiness(ctx, want)
+}
+
+func (s *stage) awaitReadiness(ctx context.Context, want model.ReadinessLevel) error {
+	return lab.Eventually(ctx, "a failover is "+string(want), pace, func() (bool, string) {
+		status, err := s.f.Status(ctx)
 		if err != nil {
 			return false, err.Error()
 		}

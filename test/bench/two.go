@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/test/fleet"
 )
 
@@ -39,6 +40,9 @@ func killOnlyReplica(ctx context.Context, r *Run) error {
 			return err
 		}
 		s.AddTime("replica back", took)
-		return s.f.CaughtUp(ctx)
+		if err := s.f.CaughtUp(ctx); err != nil {
+			return err
+		}
+		return s.awaitReadiness(ctx, model.ReadyWithoutLoss) // the next round must not begin with a lone primary
 	})
 }
