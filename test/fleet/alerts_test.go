@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,17 @@ const examples = "../../examples/prometheus/"
 type alerts struct {
 	url   string
 	fired map[string]bool
+	// isDiskFull is what a stand-in for node_exporter reports.
+	isDiskFull atomic.Bool
+}
+
+// ServeHTTP serves the metrics of a database host.
+func (p *alerts) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	free := 900
+	if p.isDiskFull.Load() {
+		free = 10
+	}
+	_, _ = fmt.Fprintf(w, "node_filesystem_size_bytes 1000\nnode_filesystem_avail_bytes %d\n", free)
 }
 
 // startPrometheus starts Prometheus. The only change of the rules is that alerts fire at once.
@@ -57,12 +69,16 @@ func startPrometheus(t *testing.T, ctx context.Context, f *fleet.Fleet) *alerts 
 		"/etc/prometheus/remora.token", file("token", token.Token),
 		"/etc/prometheus/remora-ca.pem", file("ca.pem", remora(t, ctx, f, "", "secret", "ca").stdout),
 		"/etc/prometheus/remora-alerts.yml", file("alerts.yml",
-			regexp.MustCompile(`(?m)^ +for: .*\n`).ReplaceAllString(example("alerts.yml"), "")),
+			regexp.MustCompile(`(?m)^ +for: .*\n| > 600`).ReplaceAllString(example("alerts.yml"), "")),
 		"10.0.0.11:3030, 10.0.0.12:3030, 10.0.0.13:3030", `"`+strings.Join(f.APIs, `", "`)+`"`,
 	).Replace(example("prometheus.yml"))
 	port, err := f.Lab.Port()
 	must(t, err)
 	p := &alerts{url: fmt.Sprintf("http://127.0.0.1:%d", port), fired: map[string]bool{}}
+	exporter := httptest.NewServer(p)
+	t.Cleanup(exporter.Close)
+	config = strings.Replace(config, "scrape_configs:\n", fmt.Sprintf("scrape_configs:\n"+
+		"  - {job_name: node, static_configs: [{targets: [%q], labels: {role: database}}]}\n", exporter.Listener.Addr()), 1)
 	_, err = f.Lab.Process(ctx, lab.ProcessOptions{
 		Name: "prometheus", Path: binary, Args: []string{
 			"--config.file", file("prometheus.yml", "global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}\n"+config),
@@ -176,6 +192,12 @@ func TestEveryAlertFiresForItsCause(t *testing.T) {
 	p.fires(t, ctx, "RemoraWritesBlocked", false)
 
 	p.losesTransactions(t, ctx, f)
+	p.fires(t, ctx, "RemoraFailover", true)
+
+	p.fires(t, ctx, "RemoraDatabaseDiskFills", false)
+	p.isDiskFull.Store(true)
+	p.fires(t, ctx, "RemoraDatabaseDiskFills", true)
+	p.leavesThePrimaryAlone(t, ctx, f)
 
 	must(t, f.Sidecars[0].Kill())
 	must(t, f.Sidecars[1].Kill())
@@ -213,6 +235,22 @@ func (p *alerts) losesTransactions(t *testing.T, ctx context.Context, f *fleet.F
 	p.fires(t, ctx, "RemoraLossPossible", false)
 	remora(t, ctx, f, "", "recovery", "ack", fleet.Cluster).want(t, 0)
 	p.fires(t, ctx, "RemoraTransactionsLost", false)
+}
+
+// leavesThePrimaryAlone kills the other servers, and then asks for semi-sync with `degrade`.
+func (p *alerts) leavesThePrimaryAlone(t *testing.T, ctx context.Context, f *fleet.Fleet) {
+	t.Helper()
+	p.fires(t, ctx, "RemoraPrimaryAlone", false)
+	primary, err := f.Primary(ctx)
+	must(t, err)
+	for _, s := range f.DB.Servers {
+		if s != primary {
+			must(t, s.Kill())
+		}
+	}
+	remora(t, ctx, f, "", "config", "set", fleet.Cluster, "semi_sync.blocked", "degrade").want(t, 0)
+	remora(t, ctx, f, "", "config", "set", fleet.Cluster, "durability", "semi_sync").want(t, 0)
+	p.fires(t, ctx, "RemoraPrimaryAlone", true)
 }
 
 // stallsAppliers locks a table on all replicas for longer than max_failover_time.

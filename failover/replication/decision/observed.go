@@ -186,7 +186,7 @@ func Leftovers(c *assess.Cluster) []string {
 	if c.Primary.Fresh() && c.Primary.Commits.WaitForever {
 		list = append(list, fmt.Sprintf("Semi-sync stays enabled on %s without a timeout, so commits wait until a replica "+
 			"acknowledges them. A replica does not do that after its restart. Unless the next tool manages semi-sync, run "+
-			"`SET GLOBAL rpl_semi_sync_source_enabled = OFF` there (on MariaDB: rpl_semi_sync_master_enabled).", c.PrimaryAddr))
+			"`SET GLOBAL rpl_semi_sync_source_enabled=0` there (on MariaDB: rpl_semi_sync_master_enabled).", c.PrimaryAddr))
 	}
 	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
 		list = append(list, assess.SyncingStays)
