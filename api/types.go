@@ -121,6 +121,8 @@ type ClusterStatus struct {
 	Failover policy.FailoverMode `json:"failover"`
 	// Durability is the durability setting of the policy.
 	Durability policy.Durability `json:"durability"`
+	// Return says when the primary can return to the server that the policy prefers, with the command.
+	Return string `json:"return,omitempty"`
 	// AloneSince is since when the commits of the primary may exist only once. It is omitted unless
 	// the primary is alone.
 	AloneSince time.Time `json:"alone_since,omitzero"`
@@ -376,6 +378,9 @@ type ManageRequest struct {
 	Force  bool   `json:"force,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
 	By     string `json:"by,omitempty"`
+	// Corrects is true if the caller carries out the adoption of the dry run. The errors that this
+	// corrects are then no reason for a refusal.
+	Corrects bool `json:"corrects,omitempty"`
 	// IsAutomatic is true for the leader's own attempts with `mode: manage`.
 	IsAutomatic bool `json:"-"`
 }
@@ -383,6 +388,8 @@ type ManageRequest struct {
 // ManageReply describes what the start or the end of the observe mode changes.
 type ManageReply struct {
 	model.ManagePlan
+	// Adoption is set if the request has `corrects`.
+	Adoption diagnostics.Adoption `json:"adoption,omitzero"`
 }
 
 // ErrorReply is the body of every answer that is not 2xx.

@@ -3,151 +3,168 @@ package cli
 import (
 	"context"
 	"errors"
-	"strings"
-	"time"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
-	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
+// manageOptions are the flags of `remora cluster manage`.
+type manageOptions struct {
+	api.ManageRequest
+	yes, noFix         bool
+	user, passwordFile string
+	hasUser            bool
+}
+
 func (a *app) manageCommand() *cobra.Command {
-	r := api.ManageRequest{}
+	var o manageOptions
 	c := &cobra.Command{
 		Use: "manage CLUSTER", Short: "Let Remora manage a cluster that is in observe mode",
 		Long: `Switches a cluster from observe mode to manage mode, in which Remora handles routing and failover.
-Before you run this command, stop the tool that currently manages the cluster. Remora takes over
-only if no proxy uses the hostgroups for other servers, if the cluster has enough replicas for its
-durability, and if the doctor reports no error.
+Before you run this command, stop the tool that currently manages the cluster.
+
+The command shows one plan for the proxies and the servers, asks once, and carries it out. The plan
+includes the fixes of the doctor, missing plugins and the options of replication. For some of them
+it asks for an admin account of the servers, which it does not store. It lists what only you can
+correct. It changes nothing if an error would remain, if a proxy uses the hostgroups for other
+servers, or if the cluster has too few replicas for its durability.
+
+Without a terminal, the command makes these corrections only with --yes.
 
 For a cluster that an earlier release began to manage, the command lets Remora keep the syncing of
-the servers after each restart.
-
-With --dry-run, the command shows what Remora would change in each proxy and on each server.`,
-		Example: `  remora cluster manage main --dry-run
-  remora cluster manage main`, Args: takes("CLUSTER"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			r.By = a.user()
-			f.timeout = max(f.timeout, releaseTimeout)
-			reply, err := api.ManageCluster.Send(ctx, f.ask("manage "+args[0]), r, args[0])
-			if err != nil {
-				return err
-			}
-			return errors.Join(a.give(reply, func(p *page) { viewManage(p, args[0], r, &reply) }),
-				exitIf(len(reply.Refusals) > 0, exitRefused))
-		}),
+the servers after each restart.`,
+		Example: `  remora cluster manage main
+  remora cluster manage main --yes --user root --password-file root.txt`, Args: takes("CLUSTER"),
 	}
-	c.Flags().BoolVar(&r.Force, "force", false, "continue although the doctor reports an error, replicas are missing, or "+
+	c.RunE = a.online(func(ctx context.Context, f *fleet, args []string) error {
+		o.By, o.Corrects, o.hasUser = a.user(), !o.noFix && (o.yes || a.interactive), c.Flags().Changed("user")
+		f.timeout = max(f.timeout, releaseTimeout)
+		return a.manage(ctx, f, args[0], &o)
+	})
+	fl := c.Flags()
+	fl.BoolVar(&o.Force, "force", false, "continue although the doctor reports an error, replicas are missing, or "+
 		"the reader hostgroup has other servers")
-	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
+	fl.BoolVar(&o.DryRun, "dry-run", false, "show what would change, without changing anything")
+	fl.BoolVar(&o.yes, "yes", false, "carry out the plan without asking")
+	fl.BoolVar(&o.noFix, "no-fix", false, "make none of the doctor's corrections, and do not ask")
+	fl.StringVar(&o.user, "user", "root", "log in to the database servers as admin user `NAME`, if the plan needs that")
+	fl.StringVar(&o.passwordFile, "password-file", "", "read the password of the database admin account from `FILE`")
 	return c
 }
 
-func viewManage(p *page, cluster string, r api.ManageRequest, reply *api.ManageReply) {
-	switch {
-	case !r.DryRun:
+func (a *app) manage(ctx context.Context, f *fleet, cluster string, o *manageOptions) error {
+	if o.Corrects || o.DryRun {
+		plan, err := o.plan(ctx, f, cluster)
+		if err != nil {
+			return err
+		}
+		if o.DryRun || len(plan.Refusals) > 0 {
+			return errors.Join(a.give(plan, func(p *page) { viewManageDryRun(p, cluster, o.ManageRequest, &plan) }),
+				exitIf(len(plan.Refusals) > 0, exitRefused))
+		}
+		return a.adopt(ctx, f, cluster, o, &plan)
+	}
+	reply, err := api.ManageCluster.Send(ctx, f.ask("manage "+cluster), o.ManageRequest, cluster)
+	if err != nil {
+		return err
+	}
+	return a.give(reply, func(p *page) {
 		p.say(0, good, "Remora manages cluster %s.", cluster)
-	case len(reply.Refusals) > 0:
-		p.say(0, bad, "Remora cannot manage %s yet. Nothing was changed.", cluster)
-		viewRefusals(p, 2, reply.Refusals)
-	default:
-		p.say(0, good, "Remora is ready to manage %s. Nothing was changed.", cluster)
-	}
-	viewChanges(p, reply, r.DryRun)
-	if r.DryRun && len(reply.Refusals) == 0 {
-		p.say(0, plain, "To continue, run: remora cluster manage %s%s", cluster, phrase.When(r.Force, " --force"))
-	}
+		viewChanges(p, &reply, false)
+	})
 }
 
-func (a *app) releaseCommand() *cobra.Command {
-	var r api.ManageRequest
-	var yes bool
-	c := &cobra.Command{
-		Use: "release CLUSTER", Short: "Stop managing a cluster, and remove Remora's changes from every ProxySQL",
-		Long: `Returns a cluster to observe mode, in which Remora performs no failovers. Clients are not affected.
-
-Remora removes the rows and the query rules that it added to each ProxySQL, both in memory and on
-disk. It restores any ProxySQL settings that ` + "`remora cluster manage`" + ` removed, such as rows in
-mysql_replication_hostgroups. The current primary stays in the writer hostgroup. From then on,
-ProxySQL accepts writes immediately after a restart, without waiting for its sidecar.
-
-The two variables that Remora requires get their former values. Other variables that you changed
-with ` + "`remora doctor --fix`" + ` stay.
-
-To manage the cluster again, run ` + "`remora cluster manage`" + `.`,
-		Example: `  remora cluster release main --dry-run
-  remora cluster release main`, Args: takes("CLUSTER"),
-		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			cluster, what := args[0], "release of "+args[0]
-			f.timeout = max(f.timeout, releaseTimeout)
-			plan, err := api.ReleaseCluster.Send(ctx, f.ask(what), api.ManageRequest{DryRun: true}, cluster)
-			if err != nil {
-				return err
-			}
-			if r.DryRun || len(plan.Refusals) > 0 {
-				return errors.Join(a.give(plan, func(p *page) { viewRelease(p, cluster, &plan) }),
-					exitIf(len(plan.Refusals) > 0, exitRefused))
-			}
-			a.showOnStderr(func(p *page) { viewChanges(p, &plan, true) })
-			if !yes {
-				question := "To stop managing this cluster, type its name (" + cluster + "): "
-				if err := a.confirm(what, question, cluster); err != nil {
-					return err
-				}
-			}
-			r.By = a.user()
-			reply, err := api.ReleaseCluster.Send(ctx, f.askOnce(what, "check `remora status`"), r, cluster)
-			if err != nil {
-				return err
-			}
-			return a.give(reply, func(p *page) {
-				p.say(0, good, "Released cluster %s. It is now in observe mode.", cluster)
-			})
-		}),
-	}
-	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show what would change, without changing anything")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	return c
+func (o *manageOptions) plan(ctx context.Context, f *fleet, cluster string) (api.ManageReply, error) {
+	r := o.ManageRequest
+	r.DryRun = true
+	return api.ManageCluster.Send(ctx, f.ask("plan the management of "+cluster), r, cluster)
 }
 
-// releaseTimeout is how long the leader may need to manage or release a cluster.
-const releaseTimeout = 35 * time.Second
-
-func viewRelease(p *page, cluster string, plan *api.ManageReply) {
-	if len(plan.Refusals) > 0 {
-		p.say(0, bad, "Remora cannot release %s. Nothing was changed.", cluster)
-		viewRefusals(p, 2, plan.Refusals)
-		return
-	}
-	p.say(0, good, "Remora is ready to release %s. Nothing was changed.", cluster)
-	viewChanges(p, plan, true)
-	p.say(0, plain, "To continue, run: remora cluster release %s", cluster)
-}
-
-// viewChanges shows each change once, below the places where it happens.
-func viewChanges(p *page, plan *api.ManageReply, withWarnings bool) {
-	var changes []string
-	places := map[string][]string{}
-	for _, x := range plan.Changes {
-		if places[x.Description] == nil {
-			changes = append(changes, x.Description)
+// adopt shows a plan, asks, and carries it out. Remora changes a server with its own account only
+// while it manages the cluster, so those fixes come last.
+func (a *app) adopt(ctx context.Context, f *fleet, cluster string, o *manageOptions, shown *api.ManageReply) error {
+	a.showOnStderr(func(p *page) {
+		p.say(0, bold, "To manage %s, Remora will make these changes:", cluster)
+		viewManagePlan(p, shown)
+	})
+	if !o.yes {
+		if err := a.confirm("manage "+cluster, "Make these changes? [y/N] ", consents...); err != nil {
+			return err
 		}
-		places[x.Description] = append(places[x.Description], x.Node)
 	}
-	heading := ""
-	for _, change := range changes {
-		if where := "On " + strings.Join(places[change], ", ") + ":"; where != heading {
-			heading = where
-			p.gap()
-			p.wrapped(2, cell{}, bold, heading)
+	if err := a.runAdminSteps(ctx, f, cluster, o, shown.Adoption.AdminSteps); err != nil {
+		return err
+	}
+	ofProxy := func(fix diagnostics.Fix) bool { return fix.Proxy != "" }
+	before, err := a.applyFixes(ctx, f, cluster, xslices.Filter(shown.Adoption.Fixes, ofProxy))
+	if err != nil {
+		return err
+	}
+	reply, err := api.ManageCluster.Send(ctx, f.ask("manage "+cluster), o.ManageRequest, cluster)
+	if err != nil {
+		a.showOnStderr(func(p *page) { viewFailedFixes(p, before.Results) })
+		return fmt.Errorf("%w\nthe corrections that were made stay", err)
+	}
+	after, err := a.applyFixes(ctx, f, cluster, xslices.Filter(reply.Adoption.Fixes, func(fix diagnostics.Fix) bool {
+		return !ofProxy(fix) && slices.ContainsFunc(shown.Adoption.Fixes, fix.Same)
+	}))
+	reply.Adoption = shown.Adoption
+	results := slices.Concat(before.Results, after.Results)
+	hasFailed := slices.ContainsFunc(results, func(x api.FixResult) bool { return x.Error != "" })
+	return errors.Join(err, a.give(manageOutput{reply, results}, func(p *page) {
+		p.say(0, good, "Remora manages cluster %s.", cluster)
+		viewFailedFixes(p, results)
+		viewRemaining(p, shown.Adoption.Remaining)
+	}), exitIf(hasFailed, exitUnhealthy))
+}
+
+// manageOutput is the JSON output of an adoption.
+type manageOutput struct {
+	api.ManageReply
+	Results []api.FixResult `json:"results,omitempty"`
+}
+
+// runAdminSteps asks for the admin account. The other tool may have changed the cluster while the
+// person read the plan, so only those steps run that a new plan has too.
+func (a *app) runAdminSteps(ctx context.Context, f *fleet, cluster string, o *manageOptions, shown []diagnostics.Advice) error {
+	if len(shown) == 0 {
+		return nil
+	}
+	d, err := a.newDirect()
+	if err != nil {
+		return fmt.Errorf("nothing was changed, because the admin's statements need the configuration of a voter: %w", err)
+	}
+	defer d.Close()
+	if !o.hasUser && o.passwordFile == "" {
+		if o.user, err = a.askFor(ctx, "user", "Admin account on the database servers (used only now)", o.user); err != nil {
+			return err
 		}
-		p.wrapped(4, cell{"-", dim}, plain, change)
 	}
-	if withWarnings {
-		p.gap()
-		for _, w := range plan.Warnings {
-			p.wrapped(2, cell{}, warn, w)
+	password, err := a.askForPassword(ctx, "password-file", "Database admin password", o.passwordFile)
+	if err != nil {
+		return err
+	}
+	now, err := o.plan(ctx, f, cluster)
+	if err != nil {
+		return err
+	}
+	if len(now.Refusals) > 0 {
+		return exitWith(exitRefused, fmt.Errorf("nothing was changed, because now %s", now.Refusals[0]))
+	}
+	return d.RunAsAdmin(ctx, cluster, o.user, password, xslices.Filter(now.Adoption.AdminSteps,
+		func(step diagnostics.Advice) bool { return slices.ContainsFunc(shown, step.HasSameStatements) }))
+}
+
+func viewFailedFixes(p *page, results []api.FixResult) {
+	for _, x := range results {
+		if x.Error != "" {
+			p.wrapped(2, cell{"✗", bad}, plain, fmt.Sprintf("%s: %s: %s. To try again, run `remora doctor --fix`.",
+				x.Fix.Location(), x.Fix, x.Error))
 		}
 	}
 }

@@ -20,17 +20,9 @@ import (
 // argument, or all clusters.
 func (a *app) direct(run func(context.Context, *offline.Direct, []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		file := a.configFile()
-		if file == "" {
-			return errNoConfig
-		}
-		cfg, err := a.usableConfig(file)
+		d, err := a.newDirect()
 		if err != nil {
 			return err
-		}
-		d, err := offline.NewDirect(&cfg)
-		if err != nil {
-			return withAdvice(err, file, a.secretsError)
 		}
 		defer d.Close()
 		clusters, err := d.Clusters(strings.Join(args, ""))
@@ -42,6 +34,23 @@ func (a *app) direct(run func(context.Context, *offline.Direct, []string) error)
 		}
 		return run(c.Context(), d, clusters)
 	}
+}
+
+// newDirect returns access to the servers with the configuration of this host.
+func (a *app) newDirect() (*offline.Direct, error) {
+	file := a.configFile()
+	if file == "" {
+		return nil, errNoConfig
+	}
+	cfg, err := a.usableConfig(file)
+	if err != nil {
+		return nil, err
+	}
+	d, err := offline.NewDirect(&cfg)
+	if err != nil {
+		return nil, withAdvice(err, file, a.secretsError)
+	}
+	return d, nil
 }
 
 // usableConfig returns a configuration for reading the servers. If the file names a password or a

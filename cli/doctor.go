@@ -66,14 +66,11 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 		viewFixes(p, fixes)
 	})
 	if !yes {
-		if err := a.confirm("doctor --fix", "Run these statements? [y/N] ", "y", "Y", "yes", "Yes", "YES"); err != nil {
+		if err := a.confirm("doctor --fix", "Run these statements? [y/N] ", consents...); err != nil {
 			return err
 		}
 	}
-	f.timeout += time.Duration(len(fixes)) * model.ConfigureApplier.Info().Limit
-	reply, err := api.ApplyFix.Send(ctx, f.askOnce("fix settings",
-		"some settings may have been changed; run the command again to check"), api.FixRequest{Cluster: cluster, Fixes: fixes,
-		By: a.user()})
+	reply, err := a.applyFixes(ctx, f, cluster, fixes)
 	if err != nil {
 		return err
 	}
@@ -83,6 +80,15 @@ func (a *app) doctor(ctx context.Context, f *fleet, cluster string, fix, yes boo
 	hasFailed := slices.ContainsFunc(reply.Results, func(x api.FixResult) bool { return x.Error != "" })
 	return errors.Join(a.give(fixOutput{r, reply.Results}, func(p *page) { viewFixResults(p, reply, r) }),
 		cmp.Or(doctorCode(r), exitIf(hasFailed, exitUnhealthy)))
+}
+
+func (a *app) applyFixes(ctx context.Context, f *fleet, cluster string, fixes []diagnostics.Fix) (api.FixReply, error) {
+	if len(fixes) == 0 {
+		return api.FixReply{}, nil
+	}
+	f.timeout += time.Duration(len(fixes)) * model.ConfigureApplier.Info().Limit
+	return api.ApplyFix.Send(ctx, f.askOnce("fix settings", "some settings may have been changed; run the command again to check"),
+		api.FixRequest{Cluster: cluster, Fixes: fixes, By: a.user()})
 }
 
 // fixOutput is the JSON output of --fix: the results, and a new report with the remaining problems.

@@ -236,7 +236,7 @@ func viewOperation(p *page, op *model.Operation) {
 		}
 	}
 	p.table(2, t)
-	if len(op.Warnings) > 0 && (op.ID == "" || op.Kind == model.UndrainServer) {
+	if len(op.Warnings) > 0 && (op.ID == "" || op.Kind == model.UndrainServer || op.Kind == model.RollingRestart) {
 		p.gap()
 		for _, warning := range op.Warnings {
 			p.label("Note", warn, warning)
@@ -260,7 +260,7 @@ func plannedSteps(op *model.Operation, n int) string {
 	case task.Phase == model.PhaseCatchingUp:
 		return "become a member, catch up, test, serve reads"
 	case op.Kind == model.DrainServer:
-		return "end its reads, and wait for the last one"
+		return "end its reads, and wait for them and for other running work"
 	case op.Kind == model.ScheduledSwitchover:
 		return switchover
 	default:

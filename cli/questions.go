@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -26,7 +25,7 @@ func (a *app) askFor(ctx context.Context, flag, question, byDefault string) (ans
 	}
 	answer = cmp.Or(strings.TrimSpace(answer), byDefault)
 	if answer == "" && err == nil {
-		err = fmt.Errorf("--%s is missing; nothing was changed\nrun `remora init --help` to see the options", flag)
+		err = fmt.Errorf("--%s is missing; nothing was changed\nadd --help to see the options", flag)
 	}
 	return answer, err
 }
@@ -93,6 +92,9 @@ func interruptible(ctx context.Context, read func() (string, error)) (string, er
 	}
 }
 
+// consents are the answers that accept a question that ends with [y/N].
+var consents = []string{"y", "Y", "yes", "Yes", "YES"}
+
 // confirm asks a question on the terminal. It returns an error unless the user types one of the
 // answers.
 func (a *app) confirm(what, question string, answers ...string) error {
@@ -105,7 +107,7 @@ func (a *app) confirm(what, question string, answers ...string) error {
 		return exitWith(exitRefused, fmt.Errorf("%s\ncannot ask for confirmation %s; add --yes to continue", refusal, mode))
 	}
 	_, _ = io.WriteString(a.err, question) // without the question nobody types the answer
-	line, _ := bufio.NewReader(a.in).ReadString('\n')
+	line, _ := a.readLine(context.Background())
 	if !slices.Contains(answers, strings.TrimSpace(line)) {
 		return exitWith(exitRefused, errors.New(refusal))
 	}

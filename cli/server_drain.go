@@ -20,8 +20,9 @@ func (a *app) drainServerCommand() *cobra.Command {
 	var o orderOptions
 	c := a.orderCommand(&cobra.Command{
 		Use: "drain CLUSTER HOST:PORT", Short: "Take a server out of service for maintenance",
-		Long: `Returns when the server can be stopped without a client error. It switches over if the server is
-the primary, and waits until the last read has ended. It refuses if the cluster could not commit
+		Long: `Takes a server out of service without a client error. It switches over if the server is the primary,
+and waits for the last read and for other running work, such as a backup. It names the clients
+that can still reach the server in other ways. It refuses if the cluster could not commit
 without the server. The server is then in a downtime that lasts until ` + "`remora server undrain`" + `.
 You can repeat the command.
 

@@ -101,6 +101,7 @@ func (b screen) cluster(s *api.Status, c *api.ClusterStatus) {
 	b.field("Alone", warn, phrase.When(!c.AloneSince.IsZero() && c.Next.Code != "PrimaryAlone",
 		"since %s; the commits since then may exist only on the primary", b.clock(c.AloneSince, s.TakenAt)))
 	b.field("Failover", plain, readinessInBrief(c))
+	b.field("Return", plain, c.Return)
 	b.field("Also", plain, othersInBrief(s, c))
 	const footer = 2
 	used := strings.Count(b.b.String(), "\n") - start - max(0, len(c.Servers)-3)

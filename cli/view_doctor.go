@@ -29,12 +29,16 @@ func viewReport(p *page, r diagnostics.Report) {
 		}
 	}
 	for _, same := range problems(r) {
-		first := same[0]
-		p.wrapped(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, plain,
-			fmt.Sprintf("%s (%s) [%s]", phrase.Capitalize(first.Message), places(r, same), first.Check))
-		p.wrapped(2, cell{"Why ", plain}, plain, first.Reason)
+		viewProblem(p, r, same)
+		p.wrapped(2, cell{"Why ", plain}, plain, same[0].Reason)
 		viewAdvice(p, same)
 	}
+}
+
+func viewProblem(p *page, r diagnostics.Report, same []diagnostics.Finding) {
+	first := same[0]
+	p.wrapped(0, cell{severityLabels[first.Severity], severityTones[first.Severity]}, plain,
+		fmt.Sprintf("%s (%s) [%s]", phrase.Capitalize(first.Message), places(r, same), first.Check))
 }
 
 // summary returns the number of problems, and says whether a failover would work.

@@ -58,4 +58,5 @@ func (h *hit) configureApplier(s *Server, settings ...model.Setting) {
 	}
 	h.run(diagnostics.RestartApplier, diagnostics.OnServer, slices.Concat([]string{"STOP " + side + " SQL_THREAD"},
 		fix.Statements(), []string{"START " + side + " SQL_THREAD"})...)
+	h.keepInOptionFile(settings)
 }

@@ -47,7 +47,7 @@ var sicknesses = []sick{
 	})},
 	{"binlog_format", diagnostics.Warning, "a:3306", "MIXED", "", main(0, func(s *Server) { s.State.BinlogFormat = "MIXED" })},
 	{"binlog_format", diagnostics.Hint, "a:3306", "MINIMAL", "", main(0, variable("binlog_row_image", "MINIMAL"))},
-	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "", main(0, func(s *Server) {
+	{"host_blocking", diagnostics.Warning, "a:3306", "after 100 interrupted", "SET GLOBAL max_connect_errors = 1000000", main(0, func(s *Server) {
 		variable("skip_name_resolve", "OFF")(s)
 		variable("max_connect_errors", "100")(s)
 	})},

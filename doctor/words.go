@@ -6,6 +6,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/failover/replication/repair"
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
@@ -60,6 +61,12 @@ func (h *hit) change(s *Server, option, value, channel string) {
 			"discards the replica's relay log."
 	}
 	h.run(diagnostics.ChangeSource, diagnostics.OnServer, s.change(option, value, channel)...)
+}
+
+// changeTimes is change for an option that Remora sets when it reconnects a replica.
+func (h *hit) changeTimes(c *Cluster, s *Server, option, value, channel string) {
+	h.change(s, option, value, channel)
+	h.isRepaired = channel == "" && repair.CanRepairChannelTimes(c.assessed, s.is)
 }
 
 // stopsApplier reports whether an option can be changed only while both threads are stopped.

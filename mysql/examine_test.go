@@ -216,7 +216,8 @@ func TestTheDoctorSeesWhatIsSetBadly(t *testing.T) {
 	for _, r := range diagnostics.ServerRemedies() {
 		isBuiltIn := r == diagnostics.InstallPlugin && lab.DefaultFlavor() == lab.MariaDB
 		needsProxy := r == diagnostics.RevokePrivileges // see TestEachConditionIsKeptOrChecked in test/fleet
-		if !followed[r] && !isBuiltIn && !needsProxy {
+		needsRestart := r == diagnostics.StartReadOnly  // see TestOneCommandAdoptsAClusterWithTheDefaultsOfItsPackages there
+		if !followed[r] && !isBuiltIn && !needsProxy && !needsRestart {
 			t.Errorf("no test follows the advice to %s", r)
 		}
 	}

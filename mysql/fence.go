@@ -194,16 +194,17 @@ func (a *actor) isReading(list sqltext.Result) bool {
 	})
 }
 
-// wouldKillAbort reports whether KILL could crash the server, and protects no client. MySQL aborts
-// if a session is killed while it waits for space in the binary log, and does not show which one
-// that is. If semi-sync waits without a limit, such a commit needs an acknowledgement afterwards.
+// wouldKillAbort reports whether KILL could crash the server. MySQL aborts if a session is killed
+// while it waits for space in the binary log, and does not show which one that is. With semi-sync,
+// such a commit still needs an acknowledgement afterwards. Without it, the policy accepts its loss.
 func (a *actor) wouldKillAbort(ctx context.Context, helper *session.Session, list sqltext.Result) bool {
 	waitsForAck := func(line sqltext.Row) bool { return strings.Contains(line["State"], "semi-sync ACK") }
 	if !slices.ContainsFunc(list, isStuckInCommit) || slices.ContainsFunc(list, waitsForAck) {
 		return false
 	}
 	r, err := helper.Read(ctx)
-	return err == nil && r.State.Flavor == string(gtid.MySQL) && r.State.SemiSync.WaitsWithoutLimit()
+	return err == nil && r.State.Flavor == string(gtid.MySQL) &&
+		(r.State.SemiSync.WaitsWithoutLimit() || !r.State.SemiSync.SourceEnabled)
 }
 
 // endBlockingWrites is one attempt to end what delays read_only. `looks` counts the earlier ones.

@@ -83,7 +83,8 @@ func (a *actor) testReplicationAccount(ctx context.Context, passwords []password
 }
 
 // runPreflight checks what the steps of a failover need on this server, apart from the logins.
-func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password) model.Preflight {
+func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []password,
+	proxyUsers map[string]string) model.Preflight {
 	found := model.Preflight{At: began, Expiries: expiries(a.cfg.TLS), Rights: a.rights(ctx),
 		Appliers: a.countAppliers(ctx), Replication: a.replicationRules(ctx)}
 	obstacle := func(no *model.Refusal) { found.Obstacles = append(found.Obstacles, *no) }
@@ -92,6 +93,9 @@ func (a *actor) runPreflight(ctx context.Context, began time.Time, passwords []p
 		obstacle(model.RefuseServer(a.addr, "preflight", "a new session cannot read the status of %s: %s",
 			a.addr, topology.ErrorText(cause(err))).Advising("see `remora doctor`"))
 		return found
+	}
+	if !r.State.Writable() {
+		found.Clients, found.HasReadClients = a.readClients(ctx, proxyUsers)
 	}
 	if err := a.tryQueries(ctx, r); err != nil {
 		obstacle(model.RefuseServer(a.addr, "preflight", "a query that a promotion needs fails on %s: %s",

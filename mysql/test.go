@@ -44,12 +44,13 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 	found := model.ServerTest{Server: addr, At: time.Now()}
 	err := s.as(ctx, "test", addr, func(ctx context.Context, a *actor) error {
 		var passwords []password
+		inProxy := s.proxyPasswords(ctx)
 		if replication || writes {
 			passwords = a.passwords(ctx)
 		}
 		if hasChanged := writes && s.noteAccounts(addr, passwords); replication || hasChanged {
 			found.Replication, found.Untested = a.testReplicationAccount(ctx, passwords, writes)
-			found.Preflight = a.runPreflight(ctx, found.At, passwords)
+			found.Preflight = a.runPreflight(ctx, found.At, passwords, inProxy)
 		}
 		found.Accounts, found.GetsNoPassword = a.usableAccounts(ctx), !a.mayReceivePasswords()
 		found.LockHolder = a.foreignLockHolder(ctx)
@@ -65,7 +66,6 @@ func (s *Servers) test(ctx context.Context, addr topology.Addr, replication, wri
 			found.Purged, found.HasReadLogs = a.purged(ctx)
 		}
 		found.Setup = a.readSetup(ctx, r)
-		inProxy := s.proxyPasswords(ctx)
 		if inProxy != nil {
 			found.WrongPasswords = s.wrongPasswords(ctx, a, inProxy)
 		}

@@ -15,8 +15,7 @@ import (
 func (a *actor) hasOtherTimes(r *dialect.Reading, c *dialect.Channel) bool {
 	unread := c.HeartbeatPeriod == 0 && !r.IsMariaDB()
 	otherBeat := (c.HeartbeatPeriod - a.cfg.HeartbeatPeriod).D().Abs() >= time.Millisecond // the precision of the servers
-	givesUp := c.Retries != nil && !r.IsMariaDB() && 0 < *c.Retries && *c.Retries < dialect.SourceRetries
-	return (otherBeat && !unread) || c.ConnectRetry != sqltext.WholeSeconds(a.cfg.ConnectRetry.D()) || givesUp
+	return (otherBeat && !unread) || c.ConnectRetry != sqltext.WholeSeconds(a.cfg.ConnectRetry.D()) || c.GivesUp
 }
 
 // setTimes sets these values on a channel whose source remains and whose receiver is stopped. It

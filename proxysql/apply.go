@@ -254,6 +254,7 @@ func (a *Admin) describe(s *state, route topology.Route, hg Hostgroups, drift []
 	}
 	p.Drift, p.Failures, p.Users = drift, a.experience.failures(route, hg), a.experience.usersOf(hg)
 	p.RuleUsers, p.OtherHostgroups = a.experience.ruleUsersOf(hg, p.Users), a.experience.otherHostgroups(route, hg)
+	p.SharedServers = a.experience.sharedServers(route, hg)
 	p.Unused, p.ClientLimit = a.experience.unused(route, hg), a.experience.clientLimit
 	p.KillsOnDisconnect, p.RepeatsWrites = a.variables[killOnDisconnect] == "true", a.whyRepeats(hg)
 	p.ShortLimit = a.withVariables(a.experience.limits).DescribeShort(hg.Writer)

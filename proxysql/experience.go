@@ -104,8 +104,9 @@ type experience struct {
 	at, usersAt time.Time
 	took        [3]time.Duration // the last readings
 	of          map[poolKey]usage
-	users       map[int][]string // by default hostgroup
-	ruleUsers   map[int][]string // by the hostgroup to which a query rule can send them
+	groupsOf    map[topology.Addr][]int // the hostgroups in which a server is in use
+	users       map[int][]string        // by default hostgroup
+	ruleUsers   map[int][]string        // by the hostgroup to which a query rule can send them
 	// retryingRules has the first query rule with retries that can reach each hostgroup.
 	retryingRules map[int]int
 	limits        topology.TimeLimits // without the variables
@@ -121,7 +122,11 @@ func (e *experience) note(now time.Time, reading map[poolKey]counters) {
 		isUsed[key.hostgroup] = isUsed[key.hostgroup] || c.queries > e.of[key].queries
 	}
 	next := make(map[poolKey]usage, len(reading))
+	e.groupsOf = map[topology.Addr][]int{}
 	for key, c := range reading {
+		if !c.isUnused {
+			e.groupsOf[key.server] = append(e.groupsOf[key.server], key.hostgroup)
+		}
 		next[key] = usage{counters: c, isNew: true}
 		if u, isKnown := e.of[key]; isKnown {
 			next[key] = u.after(now, c, isUsed[key.hostgroup])

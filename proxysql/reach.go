@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // This file finds the ways to a cluster other than the default hostgroups of its users.
@@ -54,14 +55,27 @@ func (e *experience) ruleUsersOf(hg Hostgroups, reported []string) []string {
 }
 
 // otherHostgroups returns [topology.Proxy.OtherHostgroups].
-func (e *experience) otherHostgroups(route topology.Route, hg Hostgroups) (list []int) {
-	for group := range e.users {
-		u, isThere := e.of[poolKey{group, route.Writer}]
-		isOwn := group == hg.Writer || group == hg.Reader
-		if isThere && !isOwn && !u.isUnused {
-			list = append(list, group)
+func (e *experience) otherHostgroups(route topology.Route, hg Hostgroups) []int {
+	return xslices.Filter(e.foreignGroups(route.Writer, hg), func(group int) bool { return e.users[group] != nil })
+}
+
+// sharedServers returns [topology.Proxy.SharedServers].
+func (e *experience) sharedServers(route topology.Route, hg Hostgroups) map[topology.Addr][]int {
+	shared := map[topology.Addr][]int{}
+	for _, a := range route.Servers {
+		if groups := e.foreignGroups(a, hg); len(groups) > 0 {
+			shared[a] = groups
 		}
 	}
-	slices.Sort(list)
-	return list
+	if len(shared) == 0 {
+		return nil
+	}
+	return shared
+}
+
+// foreignGroups returns the sorted hostgroups that use a server, apart from those of its cluster.
+func (e *experience) foreignGroups(a topology.Addr, hg Hostgroups) []int {
+	groups := xslices.Filter(e.groupsOf[a], func(group int) bool { return group != hg.Writer && group != hg.Reader })
+	slices.Sort(groups)
+	return groups
 }

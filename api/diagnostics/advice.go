@@ -1,6 +1,9 @@
 package diagnostics
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Place specifies where to run statements. In another place, the same statement can stop
 // replication.
@@ -28,6 +31,7 @@ const (
 	RestartApplier    Remedy = "restart_applier"
 	DisableEvents     Remedy = "disable_events"
 	InstallPlugin     Remedy = "install_plugin"
+	StartReadOnly     Remedy = "start_read_only"
 	ReloadTLS         Remedy = "reload_tls"
 	SetProxy          Remedy = "set_proxy"
 	ReleaseHostgroups Remedy = "release_hostgroups"
@@ -38,7 +42,7 @@ const (
 // ServerRemedies lists every kind of statements for database servers.
 func ServerRemedies() []Remedy {
 	return []Remedy{GrantPrivileges, RemoveLimits, SetVariables, ChangeSource, RestartApplier, DisableEvents,
-		InstallPlugin, ReloadTLS, RevokePrivileges, ConvertTable}
+		InstallPlugin, StartReadOnly, ReloadTLS, RevokePrivileges, ConvertTable}
 }
 
 // ProxyRemedies lists every kind of statements for ProxySQL.
@@ -61,10 +65,17 @@ type Advice struct {
 	// Text is advice without a statement, such as a setting in an option file or in Remora's
 	// configuration.
 	Text string `json:"text,omitempty"`
+	// Options are the lines for the option file of the server that Text asks for.
+	Options []string `json:"options,omitempty"`
 }
 
 // IsZero reports whether there is no advice.
 func (a Advice) IsZero() bool { return len(a.Statements) == 0 && a.Text == "" }
+
+// HasSameStatements reports whether two advices run the same statements in the same place.
+func (a Advice) HasSameStatements(o Advice) bool {
+	return a.Target == o.Target && slices.Equal(a.Statements, o.Statements)
+}
 
 // String returns the advice as one line.
 func (a Advice) String() string {

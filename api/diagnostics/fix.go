@@ -89,6 +89,8 @@ var Safe = map[string]may{
 	// This takes effect at the next connection of the receiver. Heartbeats are much more frequent.
 	"slave_net_timeout":   {"global persist", "4..60"},
 	"replica_net_timeout": {"persist", "4..60"},
+	// This only lets the server accept more failed connection attempts of a host.
+	"max_connect_errors": {"global persist", "1000000"},
 	// These take effect at the next start of the applier, see [Fix.RestartsApplier].
 	"slave_parallel_threads":        {"global", "2..64"},
 	"slave_parallel_mode":           {"global", "optimistic"},
@@ -163,4 +165,15 @@ func Listed(list, word string) bool {
 		}
 	}
 	return false
+}
+
+// Adoption divides the problems of an observed cluster by who corrects them.
+type Adoption struct {
+	// Fixes are applied by Remora. Those of the proxies come before it manages the cluster, and
+	// those of the servers afterwards.
+	Fixes []Fix `json:"fixes,omitempty"`
+	// AdminSteps are statements that need an admin account of the servers. They come first.
+	AdminSteps []Advice `json:"admin_steps,omitempty"`
+	// Remaining are the errors and the warnings that need a person, and the incomplete checks.
+	Remaining []Finding `json:"remaining,omitempty"`
 }

@@ -17,6 +17,8 @@ const (
 	firstReaderDelay, readerDoublings = 15 * time.Second, 4
 	// readerTrial is how long it must then work before Remora relies on it.
 	readerTrial = 10 * time.Second
+	// readerRetest is the time between two tests of a sidecar with a new session.
+	readerRetest = 5 * time.Second
 	// readerForgivenAfter is when a reader that has worked since starts with the first delay again.
 	readerForgivenAfter = 10 * time.Minute
 )
@@ -71,6 +73,11 @@ func (c *Cluster) NextFailedReaders() []model.FailedReader {
 	if c.Intent != nil || c.Observed {
 		return list
 	}
+	for n, x := range list {
+		if left := x.Until.Sub(now); left > 0 && left < readerRetest && c.failsTestOf(x.Node, x.Server) {
+			list[n].Until = now.Add(readerRetest)
+		}
+	}
 	for _, s := range c.Others() {
 		p, fails := xslices.Find(c.Snapshot.Proxies, func(p topology.Proxy) bool {
 			return !p.Agent && p.AlwaysFails(s.Addr, false) && !p.FailureAt(s.Addr, false).Lagged
@@ -84,6 +91,18 @@ func (c *Cluster) NextFailedReaders() []model.FailedReader {
 			Count: last.Count + 1, Until: now.Add(firstReaderDelay << min(last.Count, readerDoublings))})
 	}
 	return list
+}
+
+// failsTestOf reports whether the sidecar beside a proxy cannot read a server, or cannot open a new
+// session there.
+func (c *Cluster) failsTestOf(node string, a topology.Addr) bool {
+	s := c.Server(a)
+	isUnreached := s != nil && slices.ContainsFunc(s.Views, func(v topology.View) bool {
+		return v.Observer == node && v.Reach != topology.Answered && v.Reach != topology.Unknown
+	})
+	return isUnreached || slices.ContainsFunc(c.Snapshot.Sidecars, func(x topology.Sidecar) bool {
+		return x.Node == node && x.LoginFailures != nil && x.LoginFailures.Servers.First == a
+	})
 }
 
 // IsSuspendedReader reports whether a replica should get no reads for now, because a proxy has

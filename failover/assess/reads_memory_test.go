@@ -55,3 +55,15 @@ func TestAFailedReaderWaitsLongerEachTime(t *testing.T) {
 		remembered.FailedReaders, now = list, list[0].Until
 	}
 }
+
+func TestAFailedReaderReturnsOnlyAfterATestOfThatNode(t *testing.T) {
+	for node, isKeptOut := range map[string]bool{"s2": true, "s3": false} {
+		b, due := scene.Three().Serving("c"), scene.Noon.Add(time.Second)
+		b.Case.Symptoms.FailedReaders = []model.FailedReader{{Server: scene.At("b"), Node: "s2", Count: 1, Until: due}}
+		b.Case.Snapshot.Sidecars = []topology.Sidecar{{Node: node,
+			LoginFailures: &topology.LoginFailures{Servers: topology.Refusals{Count: 1, First: scene.At("b")}}}}
+		if list := b.Assessed().NextFailedReaders(); list[0].Until.After(due) != isKeptOut {
+			t.Errorf("the logins of %s fail: %+v", node, list)
+		}
+	}
+}

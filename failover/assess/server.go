@@ -89,7 +89,9 @@ type Channel struct {
 	// HasOldPosition is [topology.Source.HasOldPosition].
 	HasOldPosition bool
 	// HasUntil is true if a person has told the applier where to stop.
-	HasUntil               bool
+	HasUntil bool
+	// GivesUp is [topology.Source.GivesUp].
+	GivesUp                bool
 	Delay, HeartbeatPeriod topology.Duration
 	// Silence is the time since the last event; nil: unknown. The source counts as silent after
 	// SilenceLimit. That is 0 without heartbeats, because an idle source is silent too.
@@ -138,7 +140,7 @@ func (c *Cluster) newChannel(src *topology.Source) *Channel {
 		IO: src.IO, SQL: src.SQL, IOError: src.IOError, SQLError: src.SQLError, Filters: src.Filters, IOErrno: src.IOErrno,
 		SQLErrno: src.SQLErrno, Stops: stoppedBy(src), GTID: src.GTID, NeverConnected: src.NeverConnected, Delay: src.Delay,
 		HeartbeatPeriod: src.HeartbeatPeriod, Silence: src.Silence, SilenceLimit: c.silenceLimit(src), Applied: src.AppliedTo,
-		HasUntil:       src.HasUntil,
+		HasUntil: src.HasUntil, GivesUp: src.GivesUp,
 		HasOldPosition: src.HasOldPosition, raw: src}
 }
 

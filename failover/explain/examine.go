@@ -22,7 +22,7 @@ func Examine(c *assess.Cluster) model.Examination {
 	v := model.Examination{Cluster: c.Snapshot.Cluster, Decision: decision.Decide(c), Repairs: repair.Repairs(c),
 		Findings: diagnosis.Analyze(c)}
 	v.Writes, v.Blockers = diagnosis.ClientWrites(c), diagnosis.HeldBack(c)
-	v.Site = diagnosis.DescribeSite(c)
+	v.Site, v.Return = diagnosis.DescribeSite(c), describeReturn(c)
 	if c.Lowered().IsAlone() {
 		v.AloneSince = c.Lowered().Since
 	}
@@ -40,6 +40,21 @@ func Examine(c *assess.Cluster) model.Examination {
 	}
 	v.Plan = decision.Forecast(c, *v.Decision.Intent)
 	return v
+}
+
+// describeReturn says whether a switchover to the preferred server would be accepted now.
+func describeReturn(c *assess.Cluster) string {
+	s := c.PreferredToPrimary()
+	if s == nil || c.Observed || c.Intent != nil || !c.Primary.Fresh() || c.IsStandby() {
+		return ""
+	}
+	command := fmt.Sprintf("`remora switchover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())
+	d := decision.Decide(c.With(func(x *model.Input) { x.Request = &model.Request{Kind: model.KindSwitchover, To: s.Addr} }))
+	if d.Intent == nil && len(d.Refusals) > 0 {
+		return fmt.Sprintf("The policy prefers %s as the primary, but %s. When that is solved, run %s.", s.Addr,
+			d.Refusals[0].Message, command)
+	}
+	return fmt.Sprintf("The policy prefers %s as the primary. To switch to it, run %s.", s.Addr, command)
 }
 
 // describeDecision adds the titles, the commands and the effects of the catalogue to a decision.

@@ -104,6 +104,9 @@ type Examination struct {
 	Blockers  []Refusal `json:"blockers,omitempty"`
 	Readiness Readiness `json:"readiness"`
 	Next      NextStep  `json:"next"`
+	// Return describes the way back to a server that the policy prefers to the primary; empty if there
+	// is none.
+	Return string `json:"return,omitempty"`
 	// AloneSince is since when the commits of the primary may exist only once; zero if they do not.
 	AloneSince time.Time `json:"alone_since,omitzero"`
 	// Site describes a cluster with an upstream.

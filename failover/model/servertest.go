@@ -116,6 +116,18 @@ type Preflight struct {
 	Rights map[string]uint16 `json:"rights,omitempty"`
 	// Replication is what the replication account demands of replicas.
 	Replication ReplicationRules `json:"replication,omitzero"`
+	// Clients are those who use a read-only server. It has one entry for each account and host.
+	Clients []ServerClient `json:"clients,omitempty"`
+	// HasReadClients is false if they could not be read.
+	HasReadClients bool `json:"has_read_clients,omitempty"`
+}
+
+// ServerClient is a program with a session on a server.
+type ServerClient struct {
+	// Description names the session and what it does, without the text of its statement.
+	Description string `json:"description"`
+	// IsWorking is true if a stop of the server would break work that has begun, such as a backup.
+	IsWorking bool `json:"is_working,omitempty"`
 }
 
 // ReplicationRules are the conditions of the replication account on one server.

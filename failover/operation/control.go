@@ -22,6 +22,8 @@ func After(op model.Operation, steps []model.StepResult, failure string, now tim
 	switch {
 	case t == nil:
 		return op
+	case failure != "" && isReturning(&op):
+		return withoutReturn(op, failure)
 	case failure != "" && op.IsCancelling && (t.Phase == model.PhaseCopying || t.Phase == model.PhaseMoving):
 		op.State = model.OperationCancelled
 		return op
@@ -192,8 +194,7 @@ func WithNextSteps(list model.Operations, downtimes []model.Downtime) model.Oper
 		})
 		isLatest := !slices.ContainsFunc(list[n+1:], func(o model.Operation) bool { return o.Server == op.Server })
 		if op.Kind == model.DrainServer && op.State == model.OperationSucceeded && isDrained && isLatest {
-			list[n].Remedy = fmt.Sprintf("you can stop the server. Afterwards, run `remora server undrain %s %s`",
-				op.Cluster, op.Server.ShellWord())
+			list[n].Remedy = adviseStop(&op)
 		}
 	}
 	return list

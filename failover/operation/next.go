@@ -163,6 +163,10 @@ func (t *decider) paused() Action {
 // withdraw returns a server to service that this operation has drained, and that was not stopped.
 // If the command was about to be repeated, the server may be half upgraded, and stays drained.
 func (t *decider) withdraw() Action {
+	if isReturning(&t.op) {
+		t.op.To = "" // so that it begins again after a resume
+		return t.enter(model.PhaseDone)
+	}
 	d := t.Downtime(t.task.Server)
 	if t.task.BootID != "" && d != nil {
 		t.task.Phase = model.PhaseCommand
@@ -188,6 +192,9 @@ func (t *decider) begin() Action {
 		}
 	}
 	if t.task == nil {
+		if a := t.beginReturn(); a != nil {
+			return *a
+		}
 		t.op.State, t.op.Message, t.op.Remedy = model.OperationSucceeded, "", ""
 		return t.commit()
 	}
@@ -207,39 +214,6 @@ func (t *decider) begin() Action {
 	return t.drain()
 }
 
-func (t *decider) drain() Action {
-	switch no := t.refuseStop(); {
-	case no != nil:
-		return t.blocked(no)
-	case t.server == t.Primary:
-		return t.switchOver()
-	}
-	a := t.enter(model.PhaseDraining)
-	if d := t.Downtime(t.server.Addr); d == nil || !d.IsDrain() {
-		a.Change.Drain = &model.Downtime{Server: t.server.Addr, By: t.op.By, Operation: t.op.ID,
-			Reason: t.drainReason(), WasStopped: t.server.Record.Held.Any()}
-	}
-	return a
-}
-
-// drainReason says why a server is drained. A drain is not its own reason.
-func (t *decider) drainReason() string {
-	if t.op.Kind == model.DrainServer {
-		return t.op.Reason
-	}
-	return cmp.Or(t.op.Reason, t.op.String())
-}
-
-// refuseStop returns the reason why the server must not be stopped now.
-func (t *decider) refuseStop() *model.Refusal {
-	if t.op.Kind == model.RollingRestart {
-		if no := refuseUnhealthy(t.Cluster, &t.op, t.server); no != nil {
-			return no
-		}
-	}
-	return refuseDrain(t.Cluster, t.server)
-}
-
 func (t *decider) switchOver() Action {
 	if no := refuseSwitchover(t.Cluster, &t.op); no != nil {
 		return t.blocked(no)
@@ -257,6 +231,8 @@ func (t *decider) switchOver() Action {
 // switching repeats the request until the primary has changed. Its ID prevents a second switchover.
 func (t *decider) switching() Action {
 	switch {
+	case isReturning(&t.op):
+		return t.returning()
 	case t.server != t.Primary && t.op.Kind == model.ScheduledSwitchover &&
 		cmp.Or(t.op.To, t.PrimaryAddr) == t.PrimaryAddr:
 		return t.enter(model.PhaseDone)
@@ -270,46 +246,6 @@ func (t *decider) switching() Action {
 		return t.blocked(no)
 	}
 	return Action{Activity: fmt.Sprintf("switching over from %s", t.PrimaryAddr), Switchover: switchoverRequest(&t.op)}
-}
-
-func (t *decider) draining() Action {
-	a := t.server.Addr
-	if t.server == t.Primary || t.Downtime(a) == nil {
-		return t.withdraw()
-	}
-	if no := t.refuseStop(); no != nil {
-		return t.blocked(no)
-	}
-	nodes, hasNewReads := routing.NodesStillReading(&t.Snapshot, a)
-	if len(nodes) > 0 && (hasNewReads || t.op.EndReadsAfter == 0 || t.now.Sub(t.task.Since) < t.op.EndReadsAfter.D()) {
-		return t.await("end these sessions, or repeat the command with --end-reads-after", fmt.Sprintf(
-			"the reads on %s to end (ProxySQL on %s)", a, phrase.List(nodes)))
-	}
-	switch {
-	case t.NeededAcknowledgers() > 0 && t.setGoalIfUnset():
-		return t.commit()
-	case t.SpareAcknowledgers(t.server) < awaitedAcknowledgers(t.Cluster):
-		return t.await("see `remora status`", fmt.Sprintf("the primary to commit without %s", a))
-	case !haveOthersReceivedGoal(t.Cluster, t.server, t.task.Goal):
-		return t.await("find out why they are slow", fmt.Sprintf("other replicas to receive the commits that %s has acknowledged", a))
-	case t.op.Kind == model.DrainServer:
-		return t.finishDrain()
-	}
-	t.task.BootID = cmp.Or(t.server.BootID(), t.server.Record.BootID)
-	action := t.enter(model.PhaseCommand)
-	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
-	return action
-}
-
-// finishDrain takes over the drain of another operation, which would otherwise end it when it is
-// resumed.
-func (t *decider) finishDrain() Action {
-	a := t.enter(model.PhaseDone)
-	if d := *t.Downtime(t.server.Addr); d.IsDrain() && !isDrainOf(&t.op, &d) {
-		d.Operation, d.By, d.Reason = t.op.ID, t.op.By, t.drainReason()
-		a.Change.Drain = &d
-	}
-	return a
 }
 
 // interrupted repeats only MySQL's CLONE, and a revert whose progress is known. The result of a

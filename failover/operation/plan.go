@@ -139,6 +139,10 @@ func planRestarts(c *assess.Cluster, op *model.Operation) *model.Refusal {
 		}
 		op.Tasks = append(op.Tasks, t)
 	}
+	if op.To == "" && len(c.Preferred()) == 1 && c.Preferred()[0] == c.Primary {
+		op.Warnings = append(op.Warnings, fmt.Sprintf("At the end, a second switchover returns to %s, which the policy prefers.",
+			c.PrimaryAddr))
+	}
 	return nil
 }
 

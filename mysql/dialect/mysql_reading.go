@@ -163,6 +163,7 @@ func mysqlChannel(line sqltext.Row, words columnWords, heartbeats sqltext.Result
 		return nil, fmt.Errorf("%w: %w", sqltext.ErrMalformed, err)
 	}
 	c.GTID = line.On("Auto_Position")
+	c.GivesUp = c.Retries != nil && 0 < *c.Retries && *c.Retries < SourceRetries
 	c.addPositions(line, words)
 	c.noteMissingRelayLog(line, false)
 	c.PublicKeyFile = line[words.source+"_public_key_path"]

@@ -65,19 +65,24 @@ func (s *Checkup) Facts(ctx context.Context, cluster string) (*doctor.Facts, err
 // Examine collects facts from all nodes and servers and reports configuration problems. It changes
 // nothing and works without a leader.
 func (s *Checkup) Examine(ctx context.Context, cluster string) (diagnostics.Report, error) {
-	select {
-	case s.Examiner.Reports <- struct{}{}:
-		defer func() { <-s.Examiner.Reports }()
-	case <-ctx.Done():
-		return diagnostics.Report{}, ctx.Err()
-	case <-time.After(startTime):
-		return diagnostics.Report{}, &api.RefusedError{Message: "too many checks are already running; try again"}
-	}
-	facts, err := s.Examiner.facts(ctx, cluster)
+	facts, err := s.FactsForUser(ctx, cluster)
 	if err != nil {
 		return diagnostics.Report{}, err
 	}
 	return doctor.Examine(facts), nil
+}
+
+// FactsForUser is Facts within the limit of [MaxReports].
+func (s *Checkup) FactsForUser(ctx context.Context, cluster string) (*doctor.Facts, error) {
+	select {
+	case s.Examiner.Reports <- struct{}{}:
+		defer func() { <-s.Examiner.Reports }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(startTime):
+		return nil, &api.RefusedError{Message: "too many checks are already running; try again"}
+	}
+	return s.Facts(ctx, cluster)
 }
 
 // Examiner collects the facts for an examination.

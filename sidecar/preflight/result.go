@@ -72,7 +72,7 @@ func needsCycle(before, now model.ServerTest) bool {
 	before.Server, before.At, before.Privileged = now.Server, now.At, now.Privileged
 	before.HasReadLogs, before.Cause = now.HasReadLogs, now.Cause
 	if !before.Preflight.At.IsZero() {
-		before.Preflight.At = now.Preflight.At
+		before.Preflight.At, before.Preflight.Clients = now.Preflight.At, now.Preflight.Clients
 	}
 	if len(before.WrongPasswords)+len(now.WrongPasswords) == 0 {
 		before.WrongPasswords = now.WrongPasswords

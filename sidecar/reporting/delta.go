@@ -223,7 +223,7 @@ func sameSource(x, y *topology.Source) bool {
 	if x.Channel != y.Channel || x.Addr != y.Addr || x.SourceID != y.SourceID {
 		return false
 	}
-	sameConnection := x.GTID == y.GTID && x.HeartbeatPeriod == y.HeartbeatPeriod && x.TLS == y.TLS
+	sameConnection := x.GTID == y.GTID && x.HeartbeatPeriod == y.HeartbeatPeriod && x.GivesUp == y.GivesUp && x.TLS == y.TLS
 	sameApplierOptions := x.Delay == y.Delay && x.Filters == y.Filters && x.WillSkip == y.WillSkip
 	if !sameConnection || !sameApplierOptions || !sameThreads(x, y) {
 		return false

@@ -33,13 +33,20 @@ func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageReque
 	if err != nil {
 		return api.ManageReply{}, err
 	}
-	var report diagnostics.Report
-	if !r.Force && s.Observes(cluster) && s.Ports.Adapters(cluster).Examiner != nil {
-		if report, err = s.Checkup.Examine(ctx, cluster); err != nil {
+	var adoption diagnostics.Adoption
+	var refusals []model.Refusal
+	if (!r.Force || r.Corrects) && s.Observes(cluster) && s.Ports.Adapters(cluster).Examiner != nil {
+		facts, err := s.Checkup.FactsForUser(ctx, cluster)
+		if err != nil {
 			return api.ManageReply{}, err
 		}
+		adoption, refusals = doctor.Adopt(facts, doctor.Consent{Corrects: r.Corrects, IsDryRun: r.DryRun})
 	}
-	return d.Manage(ctx, r, doctor.Refusals(&report))
+	reply, err := d.Manage(ctx, r, refusals)
+	if r.Corrects {
+		reply.Adoption = adoption
+	}
+	return reply, err
 }
 
 // Snapshot returns all data on which a decision about the cluster depends.

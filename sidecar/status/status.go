@@ -241,7 +241,7 @@ func ShowExamination(cs *api.ClusterStatus, c *model.Input, v *model.Examination
 		cs.Writes = v.Writes.At(now)
 	}
 	cs.Downtimes, cs.Readiness, cs.Site = running(c.Downtime, now), v.Readiness, v.Site
-	cs.AloneSince = v.AloneSince
+	cs.AloneSince, cs.Return = v.AloneSince, v.Return
 	cs.Paused, cs.Suppressed = c.Paused.Current(now), v.Suppressed.Actions()
 	return v.Warnings
 }

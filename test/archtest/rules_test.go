@@ -64,7 +64,7 @@ var rules = []rule{
 	{pkg: "failover/hookenv", pure: true,
 		imports: model + "failover/assess failover/replication/decision failover/replication/promotion", tests: "test/scene " +
 			"failover/explain/diagnosis"},
-	{pkg: "failover/explain", pure: true, imports: model + "failover/assess failover/explain/catalogue " +
+	{pkg: "failover/explain", pure: true, tests: "test/scene", imports: model + "failover/assess failover/explain/catalogue " +
 		"failover/explain/diagnosis failover/replication/decision failover/replication/plan failover/replication/repair"},
 	{pkg: "failover/kind", pure: true,
 		imports: model + "failover/assess failover/replication/decision failover/standby"},
@@ -79,7 +79,8 @@ var rules = []rule{
 		"failover/model/phrase"},
 	{pkg: "raft/ledger", pure: true, imports: model + "api/event"},
 	{pkg: "raft/membership", pure: true, imports: "failover/model/phrase failover/model/reason"},
-	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis"},
+	{pkg: "doctor", pure: true, imports: model + "api/diagnostics failover/assess failover/explain/diagnosis " +
+		"failover/replication/repair"},
 	{pkg: "mysql/sqltext", pure: true, imports: "failover/model/topology"},
 	{
 		pkg:     "mysql/dialect",
@@ -374,7 +375,7 @@ var rules = []rule{
 	{
 		pkg:     "test/fleet",
 		imports: model + "api httpapi/access doctor test/lab golang.org/x/sys",
-		tests: "api/diagnostics api/event failover/assess failover/replication/repair github.com/go-sql-driver/mysql " +
+		tests: "api/diagnostics api/event failover/assess failover/replication/repair internal/async github.com/go-sql-driver/mysql " +
 			"github.com/go-zookeeper/zk gopkg.in/yaml.v3 github.com/go-mysql-org/go-mysql",
 	},
 	{pkg: "test/hostile", imports: "test/fleet test/lab github.com/hashicorp/raft golang.org/x/sys"},

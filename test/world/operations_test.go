@@ -194,6 +194,41 @@ func TestARollingRestartSurvivesAFaultInEachState(t *testing.T) {
 	}
 }
 
+// The leader dies, or an operator pauses, at each step from the last restart on.
+func TestARollingRestartEndsOnThePreferredServer(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(w *workshop, node string){
+		"kill": func(w *workshop, node string) {
+			w.node(node).kill()
+			time.AfterFunc(time.Second, w.node(node).restart)
+		},
+		"pause": func(w *workshop, _ string) { time.AfterFunc(0, func() { _ = w.control("pause") }) }, // it may have ended
+	} {
+		for due, steps := 0, 1; due <= steps && !t.Failed(); due++ {
+			steps = 0
+			inWorkshop(t, Options{Seed: uint64(due), SemiSync: true, PrefersFirst: true}, func(w *workshop, _ int, node, _ string) {
+				if len(w.restarted()) < len(w.servers) {
+					return
+				}
+				if steps++; steps == due {
+					fault(w, node)
+				}
+			}, func(w *workshop) {
+				w.must(w.begin(rollingRestart))
+				w.complete()
+				w.Wait(11 * time.Second)
+				w.mu.Lock()
+				primary := w.checks.now.Route.Writer
+				w.mu.Unlock()
+				hasSaidSo := due > 0 && strings.Contains(fmt.Sprint(w.last().Warnings), "has not returned")
+				if primary != w.servers[0].addr && !hasSaidSo {
+					w.t.Errorf("%s at step %d: the primary is %s after %+v", name, due, primary, w.last())
+				}
+			})
+		}
+	}
+}
+
 func TestARollingRestartStopsAtTheFirstFailure(t *testing.T) {
 	inWorkshop(t, Options{SemiSync: true}, nil, func(w *workshop) {
 		w.failure = errors.New("it exited with code 1")

@@ -23,7 +23,7 @@ func (r restarter) Run(ctx context.Context, c hooks.Command) hooks.Result {
 
 // Test implements leader.Tester.
 func (restarter) Test(_ context.Context, a topology.Addr, _ bool) model.ServerTest {
-	return model.ServerTest{Server: a, At: time.Now(), Preflight: model.Preflight{At: time.Now()}}
+	return model.ServerTest{Server: a, At: time.Now(), Preflight: model.Preflight{At: time.Now(), HasReadClients: true}}
 }
 
 // Login implements leader.Tester.

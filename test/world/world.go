@@ -37,6 +37,7 @@ type Options struct {
 	Manual        bool // the policy has `failover: manual`, and an operator runs the advised failover
 	Clones        bool // the policy has `rejoin: clone`
 	Degrades      bool // the policy has `semi_sync.blocked: degrade`
+	PrefersFirst  bool // the first primary has `promotion: prefer`
 	// AckTimeout is semi_sync.timeout; 0: commits wait without a limit.
 	AckTimeout time.Duration
 	// IsJudged adds heartbeats, login tests and the saving of transactions, a judge of the statements,
@@ -257,6 +258,9 @@ func (w *World) config(name string) config.Config {
 	}
 	if w.options.Clones {
 		p.Rejoin = policy.RejoinClone
+	}
+	if w.options.PrefersFirst {
+		p.Servers = []policy.ServerRule{{Match: string(w.servers[0].addr), Promotion: policy.Prefer}}
 	}
 	if w.options.Manual {
 		p.Failover = policy.Manual

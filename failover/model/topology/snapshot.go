@@ -244,6 +244,9 @@ type Proxy struct {
 	// OtherHostgroups are the default hostgroups of users that contain the primary, and that are not
 	// those of the cluster.
 	OtherHostgroups []int `json:"other_hostgroups,omitempty"`
+	// SharedServers has the servers of the cluster that also get statements through hostgroups which
+	// Remora does not manage, with these hostgroups.
+	SharedServers map[Addr][]int `json:"shared_servers,omitempty"`
 	// KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
 	// disconnects.
 	KillsOnDisconnect bool `json:"kills_on_disconnect,omitempty"`

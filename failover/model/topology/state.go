@@ -269,6 +269,9 @@ type Source struct {
 	// HeartbeatPeriod is the interval at which an idle source sends heartbeats. 0: none or unknown.
 	// Then Silence does not show that the source has failed.
 	HeartbeatPeriod Duration `json:"heartbeat_period,omitempty"`
+	// GivesUp is true if the replica stops after a few failed attempts to connect, as MySQL does by
+	// default.
+	GivesUp bool `json:"gives_up,omitempty"`
 	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
 	// not know it yet.
 	Silence *Duration `json:"silence,omitempty"`

@@ -55,8 +55,7 @@ func PlanManage(c *assess.Cluster) model.ManagePlan {
 			c.PrimaryAddr))
 	}
 	t.Changes = append(t.Changes, firstServerChanges(c)...)
-	t.Warnings = append(t.Warnings, "For the servers, the list has only the first changes. "+
-		"Remora then continues to correct read_only and the replication settings that differ from the policy.")
+	t.Warnings = append(t.Warnings, "From then on, Remora keeps read_only and the replication settings as the policy says.")
 	return t
 }
 
@@ -110,8 +109,16 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 		steps = append(slices.DeleteFunc(steps, func(s model.Step) bool { return s.Kind == model.SetSemiSync }), all...)
 	}
 	for _, step := range steps {
-		list = append(list, model.ManageChange{Node: string(step.Target),
-			Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
+		if step.Kind != model.Repoint || !repair.CanRepairChannelTimes(active, active.Server(step.Target)) {
+			list = append(list, model.ManageChange{Node: string(step.Target),
+				Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
+		}
+	}
+	for _, r := range active.DirectReplicas {
+		if repair.CanRepairChannelTimes(active, r) {
+			list = append(list, model.ManageChange{Node: string(r.Addr), Description: fmt.Sprintf("reconnect to the primary with "+
+				"a heartbeat period of %s, and retry a lost connection every second", c.Policy.Detection.HeartbeatPeriod)})
+		}
 	}
 	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
 		list = append(list, keptSyncing())

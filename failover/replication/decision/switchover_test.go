@@ -80,3 +80,18 @@ func TestASwitchoverChecksWhatItWillNeed(t *testing.T) {
 		})
 	}
 }
+
+func TestASwitchoverIsRefusedDuringASchemaChange(t *testing.T) {
+	for statement, isRefused := range map[string]bool{"ALTER": true, "UPDATE": false} {
+		d := scene.Decide(scene.Three().Ask(model.Request{ID: "r", Kind: model.KindSwitchover}).With(func(x *model.Input) {
+			x.Heartbeats.Primary = scene.At("a")
+			x.Heartbeats.LongStatements = []model.Load{{Account: "migrate", Statement: statement, Sessions: 1}}
+		}))
+		isNamed := slices.ContainsFunc(d.Refusals, func(r model.Refusal) bool {
+			return strings.Contains(r.Message, "1 ALTER statement of account migrate")
+		})
+		if (d.Intent == nil) != isRefused || isNamed != isRefused {
+			t.Errorf("during %s: %+v", statement, d)
+		}
+	}
+}

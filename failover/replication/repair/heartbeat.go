@@ -26,7 +26,7 @@ func repairPasswordOrHeartbeatPeriod(c *assess.Cluster) []model.Step {
 		if needsPassword {
 			why = reason.Newf("replica %s still has the old replication password", r.Addr)
 		} else if c.Policy.Repair.HeartbeatPeriod {
-			why = WrongHeartbeatPeriod(c, r)
+			why = WrongChannelTimes(c, r)
 		}
 		step := model.Step{
 			Kind: model.Repoint, Target: r.Addr, Source: r.ChannelTo(c.PrimaryAddr).Addr,
@@ -75,9 +75,10 @@ func isNewPasswordAccepted(c *assess.Cluster) bool {
 	})
 }
 
-// WrongHeartbeatPeriod returns a reason if a replica gets no replication heartbeats, or less often
-// than the policy requires. It is nil if the interval is correct or unknown.
-func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
+// WrongChannelTimes returns a reason if a replica gets no replication heartbeats, gets them less
+// often than the policy requires, or soon gives up connecting. It is nil if these are correct or
+// unknown.
+func WrongChannelTimes(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	src, want := r.ChannelTo(c.PrimaryAddr), c.Policy.Detection.HeartbeatPeriod
 	if !r.Fresh() || r.IsGroupMember() {
 		return nil
@@ -89,8 +90,18 @@ func WrongHeartbeatPeriod(c *assess.Cluster, r *assess.Server) *reason.Reason {
 	case src.HeartbeatPeriod == 0 && r.Traits.ReportsHeartbeatPeriod:
 		return reason.Newf("replica %s has heartbeats disabled, but the policy requires a heartbeat every %s. Without them, "+
 			"Remora detects a frozen primary only when the IO thread times out", r.Addr, want)
+	case src.GivesUp:
+		return reason.Newf("replica %s stops replication after a few failed attempts to connect (SOURCE_RETRY_COUNT)", r.Addr)
 	}
 	return nil
+}
+
+// CanRepairChannelTimes reports whether Remora will correct what [WrongChannelTimes] finds, as soon
+// as the replica has no lag.
+func CanRepairChannelTimes(c *assess.Cluster, r *assess.Server) bool {
+	isDirect := slices.Contains(c.DirectReplicas, r) && r.Replicates() && r.ChannelTo(c.PrimaryAddr).GTID
+	losesDelayedEvents := r.IsDelayed() && r.Traits.DropsRelayLog
+	return c.Policy.Repair.HeartbeatPeriod && isDirect && r.MayBeMoved() && !losesDelayedEvents && WrongChannelTimes(c, r) != nil
 }
 
 // keepsUp is the maximum lag of a replica that is reconnected only to change a setting.
