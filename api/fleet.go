@@ -62,6 +62,18 @@ type ClusterRow struct {
 	// Activity is what Remora is doing now.
 	Activity string        `json:"activity,omitempty"`
 	Last     *LastRecovery `json:"last,omitempty"`
+	// Readiness says whether an automatic failover would work.
+	Readiness ShortReadiness `json:"readiness"`
+	// AloneSince is since when the commits of the primary may exist only once. It is omitted unless
+	// the primary is alone.
+	AloneSince time.Time `json:"alone_since,omitzero"`
+}
+
+// ShortReadiness is a [model.Readiness] without details.
+type ShortReadiness struct {
+	Level model.ReadinessLevel `json:"level"`
+	// Message is the level with its reason.
+	Message string `json:"message"`
 }
 
 // ShortAvailability is a [model.Answer] without details.
@@ -71,6 +83,8 @@ type ShortAvailability struct {
 	Headline string `json:"headline"`
 	// Cause is the reason why clients cannot write.
 	Cause string `json:"cause,omitempty"`
+	// HasNoReader is true if no server gets the reads of the reader hostgroup.
+	HasNoReader bool `json:"has_no_reader,omitempty"`
 }
 
 // ReplicaCount describes how many replicas of a cluster replicate.
@@ -109,6 +123,10 @@ type LastRecovery struct {
 	To topology.Addr `json:"to,omitempty"`
 	// Outcome describes how the recovery ended.
 	Outcome model.Outcome `json:"outcome"`
+	// Lost is the verdict on the data, such as "nothing" or "5 transactions".
+	Lost string `json:"lost,omitempty"`
+	// HasLoss is true if acknowledged transactions are lost, or may be.
+	HasLoss bool `json:"has_loss,omitempty"`
 }
 
 // ProxyState indicates whether the proxy of a node has the current routes of all clusters.
@@ -136,5 +154,7 @@ func Last(r *model.Recovery) *LastRecovery {
 	if r == nil {
 		return nil
 	}
-	return &LastRecovery{ID: r.Intent.ID, Kind: r.Intent.Kind, At: r.EndedAt, To: r.To, Outcome: r.Outcome}
+	loss := r.Loss()
+	return &LastRecovery{ID: r.Intent.ID, Kind: r.Intent.Kind, At: r.EndedAt, To: r.To, Outcome: r.Outcome,
+		Lost: loss.Summary, HasLoss: loss.HasLoss}
 }

@@ -197,6 +197,8 @@ type ServerStatus struct {
 	Promotion policy.Promotion `json:"promotion,omitempty"`
 	// PromotionUntil is when the temporary promotion rule expires.
 	PromotionUntil time.Time `json:"promotion_until,omitzero"`
+	// IsDraining is true while a drain still waits for the work on the server.
+	IsDraining bool `json:"is_draining,omitempty"`
 	// Hold is "stop" or "detach" if an operator has done that with Remora.
 	Hold model.MoveAction `json:"hold,omitempty"`
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
 func (a *app) eventsCommand() *cobra.Command {
@@ -131,6 +133,11 @@ func viewEvent(p *page, x *event.Event) {
 	message := x.Message
 	if x.By != "" {
 		message += " By " + x.By + "."
+	}
+	for _, detail := range []string{"reason", "result"} {
+		if text := x.Details[detail]; x.By != "" && !strings.Contains(x.Message, text) {
+			message += " " + phrase.Capitalize(detail) + ": " + strings.TrimSuffix(text, ".") + "."
+		}
 	}
 	at, cluster, kind := p.instant(x.At), fmt.Sprintf("%-12s", cmp.Or(x.Cluster, "-")), fmt.Sprintf("%-18s", x.Kind)
 	if p.columns == 0 || len(joined(" ", at, cluster, kind, message)) <= p.columns {

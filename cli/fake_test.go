@@ -229,7 +229,7 @@ func (n *fakeNode) ConfirmFenced(_ context.Context, name string) error {
 	return n.refused
 }
 
-func (n *fakeNode) KV(_ context.Context, _ string, submit bool) ([]topology.Stored, error) {
+func (n *fakeNode) KV(_ context.Context, _ string, submit bool, _ string) ([]topology.Stored, error) {
 	n.submits = append(n.submits, submit)
 	return n.stored, n.refused
 }

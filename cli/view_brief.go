@@ -216,7 +216,7 @@ func stateInBrief(c *api.ClusterStatus, i *api.ServerStatus) (state cell) {
 		state.text = phrase.When(!i.ReadOnly, "writable, ") + strings.Replace(state.text, "from ", "replicating from ", 1)
 	}
 	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Server == i.Addr }); ok {
-		state.text += cmp.Or(phrase.When(d.IsDrain(), ", drained"), ", in downtime")
+		state.text += cmp.Or(phrase.When(i.IsDraining, ", draining"), phrase.When(d.IsDrain(), ", drained"), ", in downtime")
 	}
 	return state
 }

@@ -61,16 +61,7 @@ func summary(r diagnostics.Report) string {
 	if len(parts) == 0 {
 		text = "No problems found."
 	}
-	switch {
-	case counts[diagnostics.Error] > 0:
-		text += " A failover may fail or lose transactions."
-	case counts[diagnostics.Unknown] > 0:
-		text += " The incomplete checks can hide a problem."
-	case len(r.Paused) > 0:
-		text += " Remora will not fail over these paused clusters: " + strings.Join(r.Paused, ", ") + "."
-	case r.Ready:
-		text += " These settings permit a failover."
-	}
+	text = joined(" ", text, r.Judge())
 	if len(parts) == 0 {
 		text += fmt.Sprintf(" Checked: %s, %s, %s.", phrase.Count(len(r.Clusters), "cluster"),
 			phrase.Count(r.Servers, "server"), phrase.Count(r.Sidecars, "sidecar"))

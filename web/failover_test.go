@@ -46,9 +46,13 @@ func TestAFailoverInTheBrowser(t *testing.T) {
 
 	// The node still answers without a leader, so the page must not blame the network.
 	p = visit(t, "http://"+f.APIs[0]+"/ui/", desktop)
-	p.sees("Clients can write")
+	p.sees("Clients can write", "Failed over from", "See the record", "Lost: ", "Ready for a failover")
+	cluster := visit(t, "http://"+f.APIs[0]+"/ui/clusters/"+fleet.Cluster, desktop)
+	cluster.sees("Switch over")
 	for _, s := range f.Sidecars[1:] {
 		lab.Must(t, s.Kill())
 	}
-	p.sees("No failover is possible", "ProxySQL on node1", "Make sure that at least 2 of the 3 voters")
+	p.sees("No failover is possible", "ProxySQL on node1", "Make sure that at least 2 of the 3 voters", "1 of 3")
+	cluster.sees("Only a leader examines the cluster")
+	cluster.until("[...document.querySelectorAll('#map .buttons button')].every((button) => button.disabled)")
 }

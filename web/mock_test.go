@@ -121,7 +121,11 @@ func (m *mock) routes() http.Handler {
 		}
 		return map[string]any{"events": s.events, "last": len(s.events)}
 	})
-	get("/v1/doctor", "", func(s *state, _ *http.Request) any { return s.report })
+	get("/v1/doctor", "", func(s *state, _ *http.Request) any {
+		r := s.report
+		r.Verdict = r.Judge()
+		return r
+	})
 	mux.HandleFunc("GET /v1/session", func(w http.ResponseWriter, _ *http.Request) {
 		name := ""
 		if m.loggedIn {

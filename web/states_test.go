@@ -76,7 +76,8 @@ func healthy(name, host string) api.ClusterStatus {
 func (s *state) add(c api.ClusterStatus, summary string, last *api.LastRecovery) {
 	r := api.ClusterRow{
 		Name: c.Name, State: c.State, Summary: summary, Primary: c.Primary, Epoch: c.Epoch, Activity: c.Activity,
-		Last: last, Paused: c.Paused,
+		Last: last, Paused: c.Paused, AloneSince: c.AloneSince,
+		Readiness: api.ShortReadiness{Level: c.Readiness.Level, Message: c.Readiness.Message},
 		Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
 			Cause: c.Availability.Cause},
 	}

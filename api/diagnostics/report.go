@@ -2,6 +2,7 @@ package diagnostics
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/remora-ha/remora/failover/model"
 )
@@ -55,6 +56,8 @@ type Report struct {
 	// Ready is true if the preflight of each cluster has found no obstacle. Only the leader knows
 	// that.
 	Ready bool `json:"ready"`
+	// Verdict is what [Report.Judge] says.
+	Verdict string `json:"verdict,omitempty"`
 	// Readiness contains the results of these preflights.
 	Readiness []ClusterReadiness `json:"readiness,omitempty"`
 	// Paused are the clusters in which Remora starts no failover, because somebody paused them.
@@ -69,6 +72,21 @@ func (r Report) Worst() Severity {
 		if slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity == s }) {
 			return s
 		}
+	}
+	return ""
+}
+
+// Judge says what the findings mean for a failover; empty if only the readiness can tell.
+func (r Report) Judge() string {
+	switch {
+	case r.Worst() == Error:
+		return "A failover may fail or lose transactions."
+	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity == Unknown }):
+		return "The incomplete checks can hide a problem."
+	case len(r.Paused) > 0:
+		return "Remora will not fail over these paused clusters: " + strings.Join(r.Paused, ", ") + "."
+	case r.Ready:
+		return "These settings permit a failover."
 	}
 	return ""
 }

@@ -78,6 +78,12 @@ func (c *Cluster) OperationOn(a topology.Addr) *model.Operation {
 	return nil
 }
 
+// IsBeingDrained reports whether a drain still waits for the work on a server.
+func (c *Cluster) IsBeingDrained(a topology.Addr) bool {
+	op := c.OperationOn(a)
+	return op != nil && op.Current() != nil && op.Current().Server == a && op.Current().Phase == model.PhaseDraining
+}
+
 // OpenOperation returns the open operation of a kind; nil if there is none.
 func (c *Cluster) OpenOperation(kind model.OperationKind) *model.Operation {
 	for n := range c.Operations {

@@ -122,7 +122,7 @@ func (c *Cluster) DescribeDowntime(a topology.Addr) *reason.Reason {
 	}
 	words := fmt.Sprintf("%s is in downtime for another %s", a, phrase.Duration(d.Until.Sub(c.Snapshot.TakenAt)))
 	if d.IsDrain() {
-		words = fmt.Sprintf("%s is drained", a)
+		words = fmt.Sprintf("%s is %sdrained", a, phrase.When(c.IsBeingDrained(a), "being "))
 	}
 	if d.By != "" {
 		words += fmt.Sprintf(", set by %s", d.By)

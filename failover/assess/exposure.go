@@ -129,7 +129,9 @@ func (c *Cluster) Reservations() string {
 		}
 	}
 	for _, s := range c.Servers {
-		unread = append(unread, s.Setup().Unread...)
+		for _, code := range s.Setup().Unread {
+			unread = append(unread, "the condition "+code)
+		}
 		if c.WhyTablesAreUnknown(s) != nil {
 			unread = append(unread, "the tables")
 		}

@@ -133,11 +133,27 @@ func (c *Cluster) unknownLoss(in *model.Intent) model.LostPart {
 			Message: fmt.Sprintf("%s may have committed writes that no replica received; Remora has never read its status", in.From)}
 	case !from.Fresh():
 		return model.LostPart{Server: in.From, Precision: model.LossPossible,
-			Within: topology.Duration(c.writesEndedAt(in).Sub(from.ReadAt)),
+			Within: topology.Duration(c.lastPossibleWrite(in).Sub(from.ReadAt)),
 			Message: fmt.Sprintf("%s was last seen %s before the %s started, and may have committed more writes after that",
 				in.From, phrase.Duration(max(0, in.At.Sub(from.ReadAt))), in.Kind)}
 	}
 	return c.lossByRestart(from, in)
+}
+
+// lastPossibleWrite returns until when the old primary may have accepted writes. A server whose
+// port has been closed for all sidecars accepts none, unless it is shutting down slowly.
+func (c *Cluster) lastPossibleWrite(in *model.Intent) time.Time {
+	end, from := c.writesEndedAt(in), c.Server(in.From)
+	mayRun := func(v topology.View) bool { return v.Reach != topology.Refused || v.IsShuttingDown }
+	if slices.ContainsFunc(from.Views, mayRun) || c.Shutdown != nil {
+		return end
+	}
+	for _, v := range from.Views {
+		if v.RefusedSince.After(from.ReadAt) && v.RefusedSince.Before(end) {
+			end = v.RefusedSince
+		}
+	}
+	return end
 }
 
 // writesEndedAt returns when the last proxy stopped sending writes to the old primary. If one has

@@ -43,6 +43,8 @@ type Availability struct {
 	Losses []LossNotice `json:"losses,omitempty"`
 	// News describes a failover of the last hour, until somebody acknowledges it.
 	News string `json:"news,omitempty"`
+	// NewsRecovery is the ID of that failover.
+	NewsRecovery string `json:"news_recovery,omitempty"`
 	// Reverted describes the last change by somebody else that Remora has undone within an hour.
 	Reverted string `json:"reverted,omitempty"`
 	// HasNoReader is true if no server gets the reads of the reader hostgroup.
@@ -68,6 +70,13 @@ func AvailabilityOf(cluster string, w Writes, activity string, open *Intent) Ava
 	return a
 }
 
+// AddNews describes the last recovery, if that is a recent failover and no other one is open.
+func (a *Availability) AddNews(last *Recovery, now time.Time) {
+	if news := last.News(now); news != "" && a.Recovery == "" {
+		a.News, a.NewsRecovery = news, last.Intent.ID
+	}
+}
+
 // FleetAvailability returns the answer for a fleet from those of its clusters.
 func FleetAvailability(clusters []*Availability) Availability {
 	a := worstAnswer(clusters)
@@ -76,7 +85,10 @@ func FleetAvailability(clusters []*Availability) Availability {
 		a.Losses = append(a.Losses, c.Losses...)
 		if a.Possible == WritesPossible && len(clusters) == 1 {
 			a.Reservation, a.Work = c.Reservation, c.Work
-			a.News, a.Reverted, a.HasNoReader = c.News, c.Reverted, c.HasNoReader
+			a.Reverted, a.HasNoReader = c.Reverted, c.HasNoReader
+		}
+		if a.News == "" {
+			a.News, a.NewsRecovery = c.News, c.NewsRecovery
 		}
 	}
 	slices.SortStableFunc(a.Losses, func(x, y LossNotice) int {

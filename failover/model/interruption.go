@@ -143,5 +143,12 @@ func (r *Recovery) News(now time.Time) string {
 	if w := r.Interruption(); w != nil {
 		text += fmt.Sprintf(" Writes stopped for %s.", w.Describe())
 	}
+	switch loss := r.Loss(); {
+	case loss.HasLoss: // a notice describes it
+	case loss.Certainty == CertaintyKnown:
+		text += " No acknowledged commit was lost."
+	default:
+		text += " No loss is known so far."
+	}
 	return text
 }

@@ -175,7 +175,7 @@ func (n *fakeNode) AwaitRoutes(_ context.Context, r peer.RoutesRequest) (peer.Ro
 	return peer.Routes{}, n.note(r)
 }
 
-func (n *fakeNode) KV(_ context.Context, cluster string, submit bool) ([]topology.Stored, error) {
+func (n *fakeNode) KV(_ context.Context, cluster string, submit bool, _ string) ([]topology.Stored, error) {
 	return n.stored, n.note(cluster, submit)
 }
 

@@ -29,6 +29,11 @@ func (s *server) guard(mux *http.ServeMux) http.Handler {
 	// listening on loopback does not prevent that, because the browser runs on the same host.
 	origins := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if id := sessionID(r); id != "" && wantsStream(r) {
+			ctx, stop := s.sessions.during(r.Context(), id)
+			defer stop()
+			r = r.WithContext(ctx)
+		}
 		s.useCookie(r)
 		_, pattern := mux.Handler(r)
 		need, known := s.needs[pattern]

@@ -70,7 +70,7 @@ type Operations interface {
 	ControlOperation(ctx context.Context, cluster, id string, r api.ControlRequest) (model.Operation, error)
 	Configure(ctx context.Context, r api.ConfigRequest) (api.ConfigReply, error)
 	Forget(ctx context.Context, cluster string, instance topology.Addr) error
-	KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error)
+	KV(ctx context.Context, cluster string, submit bool, by string) ([]topology.Stored, error)
 	CreateToken(ctx context.Context, t ledger.Token) error
 	RevokeToken(ctx context.Context, name string) error
 }

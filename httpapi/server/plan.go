@@ -69,7 +69,7 @@ func (s *server) isRepeated(r *http.Request, in any) bool {
 func (s *server) stateBefore(r *http.Request) (any, error) {
 	switch cluster := r.PathValue("cluster"); {
 	case r.Pattern == api.SubmitKV.Pattern:
-		stores, err := s.node.KV(r.Context(), cluster, false)
+		stores, err := s.node.KV(r.Context(), cluster, false, "")
 		return api.KVReply{Cluster: cluster, Stores: stores}, err
 	case cluster != "":
 		return s.node.Cluster(cluster)

@@ -29,7 +29,7 @@ func (n *planningNode) Fleet(context.Context) api.Fleet {
 		{Name: string(n.primary), State: model.StateWriterDown, Paused: &model.Paused{Fleet: true}}}}
 }
 
-func (n *planningNode) KV(_ context.Context, _ string, submit bool) ([]topology.Stored, error) {
+func (n *planningNode) KV(_ context.Context, _ string, submit bool, _ string) ([]topology.Stored, error) {
 	n.count(!submit)
 	return []topology.Stored{{Changes: []topology.Change{{Expected: string(n.primary)}}}}, nil
 }

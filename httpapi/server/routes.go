@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -169,7 +170,7 @@ func (s *server) recover(kind model.Kind) http.HandlerFunc {
 
 func (s *server) kv(submit bool) http.HandlerFunc {
 	return onLeader(s, func(r *http.Request, _ none) (any, error) {
-		stores, err := s.node.KV(r.Context(), r.PathValue("cluster"), submit)
+		stores, err := s.node.KV(r.Context(), r.PathValue("cluster"), submit, cmp.Or(callerOf(r).sign(""), "without login"))
 		return api.KVReply{Cluster: r.PathValue("cluster"), Stores: stores}, err
 	})
 }

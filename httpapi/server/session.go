@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
@@ -29,6 +30,8 @@ const maxSessions = 100
 type sessions struct {
 	mu   sync.Mutex
 	list []browserSession // the oldest first
+	// streams has the function that ends each open stream, with the ID of its session.
+	streams map[*context.CancelFunc]string
 
 	saving sync.Mutex // not mu, because a disk that hangs must not delay other requests
 }
@@ -85,9 +88,31 @@ func (s *sessions) tokenOf(id string) string {
 func (s *sessions) end(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for cancel, owner := range s.streams {
+		if owner == id {
+			(*cancel)()
+		}
+	}
 	hash, before := access.HashToken(id), len(s.list)
 	s.list = slices.DeleteFunc(s.list, func(x browserSession) bool { return x.IDHash == hash })
 	return len(s.list) < before
+}
+
+// during returns a context that ends with a session, or when stop is called.
+func (s *sessions) during(ctx context.Context, id string) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.streams == nil {
+		s.streams = map[*context.CancelFunc]string{}
+	}
+	s.streams[&cancel] = id
+	return ctx, func() {
+		cancel()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.streams, &cancel)
+	}
 }
 
 // sessionsFile keeps the logins across a restart.
@@ -156,6 +181,10 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) {
 	who, ok := s.session(r)
 	if !ok {
 		s.deny(w, http.StatusUnauthorized, "the token is invalid or expired")
+		return
+	}
+	if !access.Role(who.Role).Includes(access.Read) {
+		s.deny(w, http.StatusForbidden, fmt.Sprintf("a token with the role %s cannot open these pages; use one with the role read", who.Role))
 		return
 	}
 	if _, isUser := s.proxyUser(r); who.Needed && !isUser { // the token of such a user was not checked

@@ -45,7 +45,11 @@ func follow(t *testing.T, s *httptest.Server, path, token string) (status int, l
 		t.Fatal(err)
 	}
 	req.Header.Set("Accept", "text/event-stream")
-	req.Header.Set("Authorization", "Bearer "+token)
+	if strings.Contains(token, "=") {
+		req.Header.Set("Cookie", token)
+	} else {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
 	res, err := transport.RoundTrip(req)
@@ -97,6 +101,37 @@ func TestAStreamPassesThroughAFollower(t *testing.T) {
 		wantLine(t, lines, `data: {"taken":1}`)
 	}
 	wantAsked(t, leader, "follow fleet", "follow fleet")
+}
+
+func TestALogoutEndsOnlyTheStreamsOfItsSession(t *testing.T) {
+	leader := leading()
+	at := serve(t, leader, "secret")
+	for _, s := range []*httptest.Server{at, serve(t, &fakeNode{name: "n2", leader: at.URL}, "secret")} {
+		feed := newFeed()
+		leader.feed = feed
+		var cookies []string
+		var streams []<-chan string
+		for range 2 {
+			c := browse(t, s, "POST", "/v1/session", `{"token": "secret"}`, "", nil).Cookies()[0]
+			_, lines := follow(t, s, "/v1/fleet", c.Name+"="+c.Value)
+			wantLine(t, lines, "retry: 1000")
+			cookies, streams = append(cookies, c.Name+"="+c.Value), append(streams, lines)
+		}
+		browse(t, s, "DELETE", "/v1/session", "", cookies[0], nil)
+		wantLine(t, streams[0], "") // the end
+		<-feed.closed
+		feed.messages <- Message{Event: "fleet", Data: []byte(`{}`), Version: 1}
+		wantLine(t, streams[1], "event: fleet")
+	}
+}
+
+func TestATokenThatCannotReadCannotLogIn(t *testing.T) {
+	n := leading()
+	token := withToken(n, "probe", access.Drain)
+	res := browse(t, serve(t, n, "secret"), "POST", "/v1/session", `{"token": "`+token+`"}`, "", nil)
+	if res.StatusCode != http.StatusForbidden || len(res.Cookies()) > 0 {
+		t.Errorf("%d %v", res.StatusCode, res.Cookies())
+	}
 }
 
 func TestAStreamEndsWithTheTerm(t *testing.T) {

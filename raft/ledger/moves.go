@@ -21,18 +21,27 @@ func (s *State) recordMove(c *Cluster, e entry, old, next *model.Operation) {
 	isDone := func(t model.Task) bool { return t.Phase == model.PhaseDone }
 	switch {
 	case len(xslices.Filter(next.Tasks, isDone)) > len(xslices.Filter(old.Tasks, isDone)):
-		s.finishMove(c, e, *m, task.OldSource, old.By)
+		s.note(e, withReason(c.finishMove(*m, task.OldSource, old.By), old.Reason))
 	case !next.IsOpen():
 		if task.WasReplicating {
 			c.restartAfter(*m)
 		}
 		x := changed(event.ReplicaChanged, c.Name, m.Server, old.By, "Could not %s: %s.", m, next.Message)
 		x.Title = "Could not " + m.String()
-		s.note(e, x)
+		s.note(e, withReason(x, old.Reason))
 	}
 }
 
-func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology.Addr, by string) {
+// withReason adds what a person has typed for the audit log.
+func withReason(x event.Event, reason string) event.Event {
+	if reason != "" {
+		x.Details = map[string]string{"reason": phrase.Clip(reason, keptMessage)}
+	}
+	return x
+}
+
+// finishMove returns the event of the move.
+func (c *Cluster) finishMove(m model.Move, oldSource topology.Addr, by string) event.Event {
 	state := model.ManualState{Action: m.Action, Source: m.Source, By: by}
 	if m.Action == model.MoveDetach {
 		state.Source = cmp.Or(oldSource, c.Records.Of(m.Server).Manual.Source)
@@ -53,7 +62,7 @@ func (s *State) finishMove(c *Cluster, e entry, m model.Move, oldSource topology
 	title := fmt.Sprintf(done, m.Server) + phrase.When(m.Source != "", " below %s", m.Source)
 	x := changed(event.ReplicaChanged, c.Name, m.Server, by, "%s.", title)
 	x.Title = title
-	s.note(e, x)
+	return x
 }
 
 // restartAfter asks the repairs to start a replica whose move was interrupted, unless an earlier

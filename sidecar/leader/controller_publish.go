@@ -35,7 +35,7 @@ func (ctl *Controller) recordExamination(v model.Examination, c *assess.Cluster)
 		ctl.Tests.Outdate(c.Addresses())
 	}
 	ctl.memory.NoteWrites(v.Writes.Possible, c.Snapshot.TakenAt)
-	ctl.Overview.Set(overview.Of(c.Input, &v))
+	ctl.Overview.Set(overview.Of(c, &v))
 	ctl.Examined.Notify()
 	appeared, gone := ctl.memory.UpdateFindings(v.Findings, c.Snapshot.TakenAt)
 	findings, calmed := withoutPages(c, v.Findings)

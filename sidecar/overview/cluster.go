@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/advice"
@@ -29,15 +30,19 @@ type Proxy struct {
 }
 
 // Of returns the overview of a cluster after an examination.
-func Of(c *model.Input, v *model.Examination) Cluster {
+func Of(assessed *assess.Cluster, v *model.Examination) Cluster {
+	c := assessed.Input
 	s := &c.Snapshot
 	x := Cluster{Answer: model.AvailabilityOf(s.Cluster, v.Writes, v.Decision.Activity, c.Intent)}
-	x.Answer.Work = v.Next.Work
+	x.Answer.Work, x.Answer.HasNoReader = v.Next.Work, diagnosis.HasNoReader(assessed)
+	x.Answer.AddNews(c.Last, s.TakenAt)
 	x.Answer.Warnings, x.Answer.Losses = v.Warnings, v.Next.Losses
 	x.Row = api.ClusterRow{
 		Name: s.Cluster, State: v.State, Summary: diagnosis.Summary(v.State, v.Writes, v.Findings, c.Intent),
-		Availability: api.ShortAvailability{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause},
-		Primary:      s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
+		Availability: api.ShortAvailability{Possible: x.Answer.Possible, Headline: x.Answer.Headline, Cause: x.Answer.Cause,
+			HasNoReader: x.Answer.HasNoReader},
+		Readiness: api.ShortReadiness{Level: v.Readiness.Level, Message: v.Readiness.Message}, AloneSince: v.AloneSince,
+		Primary: s.Route.Writer, DataCenter: c.Policy.Server(s.Route.Writer).DataCenter,
 		Epoch: s.Route.Epoch, Activity: v.Decision.Activity, Last: api.Last(c.Last),
 		Observed: c.Observed,
 	}
@@ -128,7 +133,7 @@ func (e *entry) isSame(x *Cluster, now time.Time) bool {
 func withoutDurations(x *Cluster) Cluster {
 	c := *x
 	for _, text := range []*string{&c.Answer.Cause, &c.Answer.Activity, &c.Row.Availability.Cause,
-		&c.Row.Summary, &c.Row.Activity} {
+		&c.Row.Summary, &c.Row.Activity, &c.Row.Readiness.Message, &c.Answer.News} {
 		*text = phrase.WithoutMeasurements(*text)
 	}
 	c.Answer.Actions = xslices.Map(c.Answer.Actions, func(a advice.Action) advice.Action {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/api"
+	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
@@ -32,7 +33,7 @@ func examined(name, cause string) Cluster {
 		c.Snapshot.Proxies[1].Epoch = 6
 		c.Snapshot.Proxies[0].Hung = true
 	}
-	return Of(&c, &v)
+	return Of(assess.Of(&c), &v)
 }
 
 // fleet is an Overview of a term that ends with the test.
@@ -75,7 +76,7 @@ func next[T any](t *testing.T, f server.Feed, after uint64, wait time.Duration) 
 func TestTheRowNamesTheDataCenterOfThePrimary(t *testing.T) {
 	c := model.Input{Snapshot: topology.Snapshot{Cluster: "main", Route: topology.Route{Writer: "a:3306"}}}
 	c.Policy.Servers = []policy.ServerRule{{Match: "a:*", DataCenter: "east"}}
-	if got := Of(&c, &model.Examination{}).Row.DataCenter; got != "east" {
+	if got := Of(assess.Of(&c), &model.Examination{}).Row.DataCenter; got != "east" {
 		t.Errorf("the row names data center %q", got)
 	}
 }

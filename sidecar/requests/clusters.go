@@ -1,16 +1,20 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
+	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/server"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/sidecar/leader"
 )
 
@@ -60,7 +64,7 @@ func (s *Handlers) Snapshot(_ context.Context, cluster string) (model.Input, err
 
 // KV compares the data of a cluster in every store with the expected data. If submit is true, it
 // publishes them again first.
-func (s *Handlers) KV(ctx context.Context, cluster string, submit bool) ([]topology.Stored, error) {
+func (s *Handlers) KV(ctx context.Context, cluster string, submit bool, by string) ([]topology.Stored, error) {
 	t, err := s.TermFor(cluster)
 	if err != nil {
 		return nil, err
@@ -91,6 +95,12 @@ func (s *Handlers) KV(ctx context.Context, cluster string, submit bool) ([]topol
 		})
 	}
 	asking.Wait()
+	if submit {
+		failed, _ := xslices.Find(list, func(x topology.Stored) bool { return x.Error != "" })
+		t.Recorder.Add(event.Event{Kind: event.SettingFixed, Cluster: cluster, By: by, Title: "Asked to write the route again",
+			Message: "Asked to write the route to the KV stores again.",
+			Details: map[string]string{"result": cmp.Or(phrase.When(failed.Error != "", "failed: %s", failed.Error), "succeeded")}})
+	}
 	return list, nil
 }
 

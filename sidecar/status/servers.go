@@ -23,7 +23,7 @@ func ServersOf(c *model.Input, route topology.Route, now time.Time) (list []api.
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.Wait &&
 			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
 		is.Silence = assessed.Server(inst.Addr).SilentFor()
-		is.Unapplied = inst.State.Unapplied()
+		is.Unapplied, is.IsDraining = inst.State.Unapplied(), assessed.IsBeingDrained(inst.Addr)
 		list = append(list, is)
 	}
 	return list

@@ -124,6 +124,7 @@ func (s *Reporter) Fleet(ctx context.Context) api.Fleet {
 		f.Clusters = append(f.Clusters, api.ClusterRow{
 			Name: c.Name, State: c.State, Primary: c.Primary, DataCenter: s.dataCenterOf(c.Name, c.Primary), Epoch: c.Epoch,
 			Last: api.Last(c.Last), Summary: "Not known", Paused: c.Paused, Observed: c.Observed,
+			Readiness: api.ShortReadiness{Level: c.Readiness.Level, Message: c.Readiness.Message},
 			Availability: api.ShortAvailability{Possible: c.Availability.Possible, Headline: c.Availability.Headline,
 				Cause: c.Availability.Cause},
 		})
@@ -208,9 +209,7 @@ func (s *Reporter) clusterStatus(name string, cl ledger.Cluster, t *leader.Term)
 	cs.Availability = model.AvailabilityOf(name, cs.Writes, cs.Activity, open)
 	cs.Availability.Work = cs.Next.Work
 	cs.Availability.Warnings, cs.Availability.Losses = warnings, cs.Next.Losses
-	if cs.Recovery == nil {
-		cs.Availability.News = cs.Last.News(now)
-	}
+	cs.Availability.AddNews(cs.Last, now)
 	if x := state.Events.LastReverted(name, now.Add(-model.NewsTime)); x != nil {
 		cs.Availability.Reverted = fmt.Sprintf("%s ago: %s", phrase.Duration(now.Sub(x.At).Truncate(time.Second)), x.Message)
 	}
@@ -219,17 +218,11 @@ func (s *Reporter) clusterStatus(name string, cl ledger.Cluster, t *leader.Term)
 	}
 	rules := s.Specs().Clusters[name].Policy.WithProperties(cl.Properties, now)
 	cs.Servers = ServersOf(&c, cl.Route, now)
-	cs.Availability.HasNoReader = t != nil && hasNoReader(&cs)
+	cs.Availability.HasNoReader = t != nil && cs.State != model.StateUnknown && diagnosis.HasNoReader(assess.Of(&c))
 	for n := range cs.Servers {
 		describeProperties(&cs.Servers[n], &rules, &cl, now)
 	}
 	return cs
-}
-
-// hasNoReader reports whether Remora routes the reads of a cluster, and no server gets them.
-func hasNoReader(cs *api.ClusterStatus) bool {
-	isRouted := cs.Primary != "" && !cs.Observed && cs.State != model.StateUnknown
-	return isRouted && !slices.ContainsFunc(cs.Servers, func(s api.ServerStatus) bool { return s.ServesReads })
 }
 
 // ShowExamination copies the leader's verdict to a status, and returns its warnings.

@@ -305,7 +305,7 @@ var rules = []rule{
 		imports: "failover/model/policy failover/model/topology internal/async raft/ledger sidecar/config",
 		tests:   "failover/model test/fake",
 	},
-	{pkg: "sidecar/overview", imports: model + "api failover/explain/diagnosis httpapi/server"},
+	{pkg: "sidecar/overview", imports: model + "api failover/assess failover/explain/diagnosis httpapi/server"},
 	{
 		pkg: "sidecar/proxy",
 		imports: model + "internal/async internal/atomicfile internal/hooks internal/host raft/ledger " +

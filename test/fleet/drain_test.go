@@ -23,16 +23,21 @@ func TestADrainWaitsForABackupAndNamesOtherWaysToTheServer(t *testing.T) {
 	must(t, dump.QueryRowContext(w.ctx, "SELECT COUNT(*) FROM lab.writes").Scan(new(int)))
 	must(t, routeTo(w.ctx, w.Proxies[0], 77, replica))
 
-	w.run("server", "drain", fleet.Cluster, replica.Addr, "--no-wait").want(t, 0)
+	w.run("server", "drain", fleet.Cluster, replica.Addr, "--no-wait", "--reason", "new disks").want(t, 0)
 	eventually(t, w.ctx, "the drain to wait for the dump", func() (bool, string) {
 		op := w.operation()
 		return strings.Contains(op.Progress.Activity, "from dump@"), op.Progress.Activity + op.Remedy
 	})
+	w.run("status").want(t, 0, ", draining")
 	must(t, dump.Commit())
 	must(t, db.Close())
 	out := w.run("operation", "show", fleet.Cluster, "--wait")
 	if out.want(t, 0, "succeeded", "hostgroup 77"); mentions(out.stdout, "you can stop the server") {
 		t.Errorf("another hostgroup still has the server: %s", out.stdout)
+	}
+	audit := w.run("events", "--audit")
+	if audit.want(t, 0, "Started the drain", "Reason: new disks", "Result: succeeded"); strings.Count(audit.stdout, "the drain") != 1 {
+		t.Errorf("the drain is not one entry: %s", audit.stdout)
 	}
 
 	must(t, w.Proxies[0].Exec(w.ctx, "DELETE FROM mysql_servers WHERE hostgroup_id = 77", "LOAD MYSQL SERVERS TO RUNTIME"))

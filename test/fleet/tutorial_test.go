@@ -223,16 +223,9 @@ func (s *site) follow(i int, line, page string) {
 		s.want(i, line, "", 1, "already exists")
 	case line == "remora status":
 		s.await(line, "Observed")
-	case line == "remora doctor":
-		s.run(i, line, "")
-	case line == "remora doctor --fix":
-		eventually(s.t, s.ctx, line, func() (bool, string) { // it cannot tell while a server is slow
-			s.run(i, line+" --yes", "")
-			out, _ := s.run(i, "remora doctor", "")
-			return !strings.Contains(out, "ERROR") && !strings.Contains(out, "UNKNOWN") && !strings.Contains(out, "GRANT"), out
-		})
-	case strings.HasSuffix(line, "manage main --dry-run"):
-		s.await(line, "") // the reader is slower than the test
+	case line == "remora cluster manage main":
+		s.await(line+" --yes --dry-run", "") // the reader is slower than the test
+		s.want(i, line+" --yes", "", 0, "Remora will make these changes", "Remora manages cluster main")
 	case strings.HasPrefix(line, "remora switchover"):
 		s.await("remora status", "Healthy")
 		s.await(line+" --dry-run", "") // Remora refuses while a replica lags

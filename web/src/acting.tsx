@@ -50,10 +50,11 @@ export interface Action {
 interface Acting {
   role: string; // empty until it is known
   isCurrent: boolean; // the node answers
+  hasLeader: boolean; // without one, no action is possible
   open: (action: Action) => void;
 }
 
-export const Acting = createContext<Acting>({ role: '', isCurrent: false, open: () => undefined });
+export const Acting = createContext<Acting>({ role: '', isCurrent: false, hasLeader: false, open: () => undefined });
 
 const ranks = ['read', 'operate', 'admin', 'sidecar']; // the last one is that of an API without login
 
@@ -75,7 +76,7 @@ export function ActionButton({
   children,
   ...details
 }: Action & { children: ComponentChildren }): JSX.Element | undefined {
-  const { isCurrent } = useContext(Acting);
+  const { isCurrent, hasLeader } = useContext(Acting);
   const open = useAction(kind);
   const click = (event: TargetedMouseEvent<HTMLButtonElement>): void => {
     event.currentTarget.closest<HTMLElement>('[popover]')?.hidePopover();
@@ -83,7 +84,7 @@ export function ActionButton({
   };
   return (
     open && (
-      <button type="button" disabled={!isCurrent} onClick={click}>
+      <button type="button" disabled={!isCurrent || !hasLeader} onClick={click}>
         {children}…
       </button>
     )

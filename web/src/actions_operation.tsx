@@ -36,10 +36,11 @@ export function OperationDialog({ cluster, kind, order, words, done, choices, ch
   const planned = replyOf(dry);
   const run = async (running: Run): Promise<JSX.Element> => {
     const begun = await post(route, { path, body: { ...order, by, reason, id: newID() }, plan: running.plan });
-    const { warnings = [] } = await awaitEnd(begun, running);
+    const { warnings = [], remedy = '' } = await awaitEnd(begun, running);
     return (
       <>
-        {done} <Warnings list={warnings.filter((text) => !planned?.warnings?.includes(text))} />
+        {done} {remedy && prose(remedy)}
+        <Warnings list={warnings.filter((text) => !planned?.warnings?.includes(text) && !remedy.includes(text))} />
       </>
     );
   };
@@ -99,11 +100,11 @@ export function DrainDialog({ cluster, subject: server, close }: ActionProps): J
       words={['server', 'drain', cluster.name, server, ...flag('--to', to)]}
       title={`Drain ${server}`}
       label={to ? `Promote ${to}, and drain ${server}` : `Drain ${server}`}
-      done={`${server} is drained. You can stop it now.`}
+      done={`${server} is drained.`}
       close={close}>
       <p>
-        Remora sends no new reads to {server}, and waits until its reads have ended. Until you undrain it, it cannot
-        become the primary, and Remora does not repair it.
+        Remora sends no new reads to {server}, and waits for its reads and for other running work. Until you undrain it,
+        it cannot become the primary, and Remora does not repair it.
       </p>
     </OperationDialog>
   );

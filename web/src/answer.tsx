@@ -74,7 +74,12 @@ function Lines({ answer, data, isCalm }: { answer: Answer; data: Overview; isCal
     <>
       {answer.reservation && <p class="muted">Not certain: {answer.reservation}.</p>}
       <Pauses clusters={clustersOf(data)} isFleet={!cluster} />
-      {answer.news && <p class="warning">{marked(answer.news)}</p>}
+      {answer.news && (
+        <p class="warning">
+          {marked(answer.news)}{' '}
+          {answer.news_recovery && <a href={recoveryLink(answer.news_recovery)}>See the record</a>}
+        </p>
+      )}
       {answer.reverted && <p class="warning">Reverted {marked(answer.reverted)}</p>}
       {answer.work && <p class="warning">Planned work: {answer.work}.</p>}
       {answer.losses?.map((loss) => (
@@ -180,7 +185,7 @@ function Lost({
       of={[
         ['Cause', <>{prose(error.message)} This page tries again by itself.</>],
         ['Last answer', last ? <Since at={last.arrived} /> : 'None since this page was opened.'],
-        ['Data below', last && <>From {time(onServer(last.dataAt))}&nbsp;UTC.</>],
+        ['Data below', !!last?.dataAt && <>From {time(onServer(last.dataAt))}&nbsp;UTC.</>],
         [
           'Who acts',
           <>

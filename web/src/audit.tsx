@@ -11,7 +11,8 @@ import { openStream } from './stream';
 import type { RemoraEvent } from './types';
 import { Missing, Name, Section } from './ui';
 
-const limit = 1000;
+const limit = 1500; // all that the fleet keeps
+const page = 100;
 
 /** The events after the last one of a list, the newest first. */
 function useNewEvents(last: number | undefined): RemoraEvent[] {
@@ -42,9 +43,16 @@ export function AuditPage(): JSX.Element {
     [everything],
   );
   const fresh = useNewEvents(list.data?.last);
+  const count = Number(query.get('show')) || page;
+  const ended = fresh.find(({ details }) => details?.operation)?.id;
+  useEffect(() => {
+    if (ended) list.reload(); // the entry that has started the operation now has its result
+  }, [ended]);
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const shown = [...fresh, ...[...(list.data?.events ?? [])].reverse()].filter((event) => {
-    const text = [event.cluster, event.by || 'Remora', event.title, event.message, event.kind].join(' ').toLowerCase();
+    const text = [event.cluster, event.by || 'Remora', event.title, event.message, event.kind, event.details?.reason]
+      .join(' ')
+      .toLowerCase();
     return (everything || event.by) && words.every((word) => text.includes(word));
   });
   return (
@@ -83,7 +91,7 @@ export function AuditPage(): JSX.Element {
               </tr>
             </thead>
             <tbody>
-              {shown.slice(0, 300).map((event) => (
+              {shown.slice(0, count).map((event) => (
                 <tr key={event.id}>
                   <td class="when">{time(event.at)}</td>
                   <td class="who">{event.by ? <Name>{event.by}</Name> : <span class="muted">Remora</span>}</td>
@@ -94,6 +102,15 @@ export function AuditPage(): JSX.Element {
               ))}
             </tbody>
           </table>
+        )}
+        {shown.length > count ? (
+          <p>
+            <button type="button" onClick={() => navigate(withQuery({ show: String(count + page) }), true)}>
+              Show {Math.min(page, shown.length - count)} more
+            </button>
+          </p>
+        ) : (
+          shown.length > 0 && <p class="muted">Remora has no older entries.</p>
         )}
         {list.data && shown.length === 0 && (
           <p class="empty" role="status">

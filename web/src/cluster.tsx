@@ -7,13 +7,13 @@ import { RecoveryTable } from './history';
 import { useCluster } from './live';
 import { type Loaded, useLoad } from './load';
 import { ClusterMap } from './map';
-import { Suppressed, pausesOf } from './notices';
+import { ResumeButtons, Suppressed } from './notices';
 import { ClusterTiles } from './tiles';
 import { Operations } from './operations';
 import { Page, Path } from './page';
 import type { ClusterStatus as Cluster, RecoveryRecord as Recovery } from './types';
 import { TrendSection } from './trend';
-import { Missing, Name, Section } from './ui';
+import { Missing, Name, Section, marked } from './ui';
 
 export function ClusterPage({ name }: { name: string }): JSX.Element {
   const live = useCluster(name);
@@ -75,11 +75,7 @@ function Content({ cluster }: { cluster: Cluster }): JSX.Element {
                   Manage
                 </ActionButton>
               )}
-              {pausesOf(paused).map(({ fleet }) => (
-                <ActionButton key={fleet} kind={fleet ? 'resume_all' : 'resume'} cluster={name}>
-                  {fleet ? 'Resume all clusters' : 'Resume failover'}
-                </ActionButton>
-              ))}
+              <ResumeButtons cluster={cluster} />
               {!paused && (
                 <ActionButton kind="pause" cluster={name}>
                   Pause failover
@@ -93,6 +89,7 @@ function Content({ cluster }: { cluster: Cluster }): JSX.Element {
             <b>This site:</b> {cluster.site.message}.
           </p>
         )}
+        {cluster.return && <p id="return">{marked(cluster.return)}</p>}
         <Suppressed cluster={cluster} />
         <ClusterMap cluster={cluster} />
       </Section>

@@ -4,6 +4,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { Acting, type Action } from './acting';
 import { ApiError } from './api';
+import { changes } from './live';
 import type { Preview } from './preview';
 import { Command, Status, prose } from './ui';
 import type { ClusterStatus as Cluster, Refusal } from './types';
@@ -29,6 +30,7 @@ interface Props {
   label: string; // of the button
   command?: string;
   isTall?: boolean;
+  caution?: ComponentChildren; // stays visible beside the button
   preview: Preview<unknown>;
   run?: (run: Run) => Promise<ComponentChildren>; // returns the result; absent: the action is not possible
   close: () => void;
@@ -74,6 +76,7 @@ export function Dialog(props: Props): JSX.Element {
       setPhase({ is: 'failed', error });
       preview.hold(false);
     }
+    changes.dispatchEvent(new Event('change')); // also for what no stream reports, such as a fix
   };
   const leave = (): void => {
     if (exit === 'stop') control.current?.abort();
@@ -94,6 +97,7 @@ export function Dialog(props: Props): JSX.Element {
     label,
     command,
     isTall,
+    caution,
     children,
     preview: { loading, error },
   } = shown.current;
@@ -128,6 +132,7 @@ export function Dialog(props: Props): JSX.Element {
               {phase.is === 'running' ? 'The change may have started.' : 'This plan may be old.'}
             </p>
           )}
+          {phase.is === 'open' && caution}
           <Outcome key={phase.is} phase={phase} />
           {change.hasChanged && (
             <p>
@@ -173,7 +178,7 @@ function useModal(): { current: HTMLDialogElement | null } {
     dialog.showModal();
     return () => {
       if (dialog.open) dialog.close();
-      before?.focus?.();
+      (before?.isConnected ? before : document.getElementById('main'))?.focus({ preventScroll: !before?.isConnected });
     };
   }, []);
   return element;

@@ -7,7 +7,7 @@ import { plural, time } from './format';
 import { useLoad } from './load';
 import { FleetPage } from './page';
 import { clusterLink } from './router';
-import { Command, Missing, Name, Section, Status, Title, type Tone, prose, Reference } from './ui';
+import { Command, Missing, Name, Section, Status, Title, type Tone, marked, prose, Reference } from './ui';
 
 const severities: [Finding['severity'], Tone, string][] = [
   ['error', 'bad', 'Error'],
@@ -37,7 +37,6 @@ export function DoctorPage(): JSX.Element {
   });
   const { data } = report;
   const problems = problemsOf(data?.findings ?? []);
-  const paused = data?.paused ?? [];
   const fixable = problems.filter((list) => list.some((finding) => finding.fix)).length;
   const count = (severity: Finding['severity']): number =>
     problems.filter(([first]) => first!.severity === severity).length;
@@ -65,20 +64,18 @@ export function DoctorPage(): JSX.Element {
         )}
         {data && (
           <>
-            <p>
-              {count('error') > 0 ? (
-                <Status tone="bad">A failover may fail or lose transactions.</Status>
-              ) : count('unknown') > 0 || !data.ready ? (
-                <Status tone="unknown">Remora cannot tell whether a failover would work.</Status>
-              ) : (
-                <Status tone="ok">Each cluster is set up for a failover.</Status>
-              )}{' '}
-              {paused.length > 0 && (
-                <Status tone="paused">
-                  {plural(paused.length, 'cluster is', 'clusters are')} paused. Automatic failover is off there.
-                </Status>
-              )}
-            </p>
+            {data.verdict && (
+              <p>
+                <Status tone={count('error') > 0 ? 'bad' : 'info'}>{data.verdict}</Status>
+              </p>
+            )}
+            {data.readiness
+              ?.filter(({ readiness }, _, all) => all.length === 1 || !readiness.level.startsWith('ready'))
+              .map(({ cluster, readiness }) => (
+                <p key={cluster}>
+                  Failover of <Name>{cluster}</Name>: {marked(readiness.message)}.
+                </p>
+              ))}
             <p class="muted">
               <Name>{data.node}</Name> made {plural(data.checks, 'different check')} on {plural(data.servers, 'server')}{' '}
               and {plural(data.sidecars, 'sidecar')} at {time(data.received)}&nbsp;UTC. The same problem in several

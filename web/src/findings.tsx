@@ -3,7 +3,8 @@ import type { JSX } from 'preact';
 import { ActionButton } from './acting';
 import { useSettledAdvice } from './advice';
 import { time } from './format';
-import { ServiceButtons } from './server';
+import { ResumeButtons } from './notices';
+import { ServiceButtons, drainWord } from './server';
 import type { ClusterStatus as Cluster, Finding } from './types';
 import { Steps } from './steps';
 import { Name, Reference, Section, type Tone, marked, prose } from './ui';
@@ -52,7 +53,9 @@ export function Findings({ cluster }: { cluster: Cluster }): JSX.Element {
           <li key={downtime.server}>
             <h3 class="st paused">
               <Name>{downtime.server}</Name>{' '}
-              {downtime.until ? `is in downtime until ${time(downtime.until)}\u00a0UTC` : 'is drained'}
+              {downtime.until
+                ? `is in downtime until ${time(downtime.until)}\u00a0UTC`
+                : `is ${drainWord(cluster, downtime.server).toLowerCase()}`}
             </h3>
             <p>
               {downtime.by && (
@@ -73,8 +76,11 @@ export function Findings({ cluster }: { cluster: Cluster }): JSX.Element {
         ))}
         {findings.length + held.length + downtimes.length === 0 && (
           <li class="muted">
-            {cluster.recovery ? 'No other problem is known.' : 'None.'}
-            {!cluster.paused && !cluster.observed && !cluster.recovery && ' An automatic failover is possible.'}
+            {cluster.availability.has_no_leader
+              ? 'Only a leader examines the cluster.'
+              : cluster.recovery
+                ? 'No other problem is known.'
+                : 'None.'}
           </li>
         )}
       </ul>
@@ -145,7 +151,7 @@ function FindingItem({ group, cluster }: { group: Group; cluster: Cluster }): JS
             ? `Remora will not start a ${finding.recovery}, because the cluster is ${cluster.paused ? 'paused' : 'observed'}.`
             : cluster.refusals?.length && !cluster.recovery
               ? `Remora will not start a ${finding.recovery} now. The reason is below.`
-              : `Remora starts a ${finding.recovery}.`}
+              : prose(cluster.activity || cluster.message)}
         </p>
       ) : (
         <Steps actions={actions} cluster={cluster.name} />
@@ -159,6 +165,11 @@ function FindingItem({ group, cluster }: { group: Group; cluster: Cluster }): JS
             ))}
           </ul>
         </details>
+      )}
+      {finding.code === 'Paused' && (
+        <p class="buttons">
+          <ResumeButtons cluster={cluster} />
+        </p>
       )}
       {server?.reach === 'down' && !finding.is_planned && (
         <p class="buttons">

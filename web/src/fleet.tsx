@@ -8,7 +8,7 @@ import { useFleet } from './live';
 import { useLoad } from './load';
 import { toneOf } from './answer';
 import { Nodes, sidecarOf } from './nodes';
-import { Count } from './tiles';
+import { Count, levelOf } from './tiles';
 import { pausesOf } from './notices';
 import { Page } from './page';
 import { clusterLink, navigate, recoveryLink, useLocation, withQuery } from './router';
@@ -18,6 +18,8 @@ import { Missing, Name, Section, marked } from './ui';
 const isProblem = (row: Row): boolean =>
   !['yes', 'standby'].includes(row.availability.possible) ||
   !!row.activity ||
+  !!row.availability.has_no_reader ||
+  row.state === 'Unknown' ||
   row.state === 'NotReady' ||
   ((row.findings?.count ?? 0) > 0 && row.findings!.priority < 5);
 
@@ -46,9 +48,16 @@ export function FleetPage(): JSX.Element {
   return (
     <Page nav="/ui/" live={live}>
       <ul class="tiles" aria-label="Summary">
-        <Count label="Available clusters" tones={rows.map((row) => toneOf(row.availability))} />
+        <Count
+          label="Available clusters"
+          tones={rows.map(({ availability: x }) => (x.has_no_reader ? 'bad' : toneOf(x)))}
+        />
+        <Count label="Ready for a failover" tones={rows.map((row) => levelOf(row)[0])} />
         <Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
-        <Count label="Voters that report" tones={voters.map((node) => sidecarOf(node)[0])} />
+        <Count
+          label="Voters that report"
+          tones={voters.map((node) => (node.role === 'candidate' ? 'info' : sidecarOf(node)[0]))}
+        />
       </ul>
       <div class="fleet">
         <Section
@@ -164,6 +173,12 @@ export function EventText({ event }: { event: RemoraEvent }): JSX.Element {
   return (
     <div class="event">
       {link ? <a href={link}>{text}</a> : <span>{text}</span>}
+      {event.by && event.details?.reason && (
+        <p>
+          Reason: <Name>{event.details.reason}</Name>
+        </p>
+      )}
+      {event.details?.result && <p>Result: {marked(event.details.result)}</p>}
       {`${short}.` !== event.message && (
         <details>
           <summary>Details</summary>

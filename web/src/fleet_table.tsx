@@ -4,6 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { toneOf } from './answer';
 import { capital, time } from './format';
 import { clusterLink, recoveryLink } from './router';
+import { levelOf } from './tiles';
 import type { ClusterRow as Row } from './types';
 import { Ago, Name, Status } from './ui';
 
@@ -46,7 +47,7 @@ function useVisible(count: number): [Part, { current: HTMLTableSectionElement | 
 const Space = ({ rows, height }: { rows: number; height: number }): JSX.Element | null =>
   rows > 0 && height > 0 ? (
     <tr class="space" aria-hidden="true">
-      <td colSpan={7} style={{ height: `${rows * height}px` }} />
+      <td colSpan={8} style={{ height: `${rows * height}px` }} />
     </tr>
   ) : null;
 
@@ -58,6 +59,7 @@ export function ClusterTable({ rows }: { rows: Row[] }): JSX.Element {
         <tr>
           <th>Cluster</th>
           <th>Can clients write?</th>
+          <th>Automatic failover</th>
           <th>State</th>
           <th>Primary</th>
           <th class="num">Replicas</th>
@@ -85,7 +87,8 @@ const words: Record<string, string> = {
 };
 
 function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
-  const tone = toneOf(row.availability);
+  const tone = row.availability.has_no_reader ? 'bad' : toneOf(row.availability);
+  const [level, readiness] = levelOf(row);
   const quiet = row.state === 'Healthy' && !row.paused && !row.observed && !row.activity;
   return (
     <tr data-row aria-rowindex={index}>
@@ -95,7 +98,15 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
         </a>
       </td>
       <td class="writes">
-        <Status tone={tone}>{words[row.availability.possible] ?? 'Not known'}</Status>
+        <Status tone={tone}>
+          {words[row.availability.possible] ?? 'Not known'}
+          {row.availability.has_no_reader && ', no reads'}
+        </Status>
+      </td>
+      <td class="ready" title={row.readiness.message}>
+        <span class="narrow muted">Failover: </span>
+        <Status tone={level}>{readiness}</Status>
+        {row.alone_since && ` · alone since ${time(row.alone_since)}\u00a0UTC`}
       </td>
       <td class={`state ${quiet ? 'muted' : ''}`}>
         <div>
@@ -185,6 +196,9 @@ function Last({ row }: { row: Row }): JSX.Element {
   return (
     <a class="quiet" href={recoveryLink(row.last.id)}>
       {kind}, <Ago at={row.last.at} />
+      {row.last.kind === 'failover' && row.last.lost && (
+        <small class={row.last.has_loss ? 'st bad' : ''}>Lost: {row.last.lost.replace(/ \(.*/, '')}</small>
+      )}
     </a>
   );
 }

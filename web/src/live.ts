@@ -47,8 +47,12 @@ const silence = (): ApiError =>
 const kept = new Map<string, Kept<unknown>>();
 let failure: ApiError | undefined;
 
+/** After the end of a session, no page may show what it had loaded. */
+export const forgetData = (): void => kept.clear();
+
 function stateOf<T>(path: string): Live<T> {
-  const { data, arrived, dataAt, expires } = (kept.get(path) ?? nothing) as Kept<T>;
+  const { data, dataAt, expires } = (kept.get(path) ?? nothing) as Kept<T>;
+  const arrived = Math.max(0, ...[...kept.values()].map((page) => page.arrived)); // on whichever page
   if (!failure && Date.now() < expires) return { data, isCurrent: true };
   return { data, last: arrived ? { arrived, dataAt } : undefined, isCurrent: false, lost: failure };
 }
@@ -95,6 +99,7 @@ function follow<T>(path: string, apply: Apply<T>, redraw: () => void): () => voi
     alive: confirm,
     lost(error) {
       if (error.status === 401) {
+        forgetData();
         navigate(`/ui/login?to=${encodeURIComponent(location.pathname + location.search)}`, true);
       } else if (error.status === 404) {
         last.data = undefined;

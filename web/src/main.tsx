@@ -27,12 +27,12 @@ function App(): JSX.Element {
     before.current = path;
   }, [path]);
   const [, , page, ...rest] = path.split('/');
-  const name = decode(rest.join('/'));
+  const name = decode(rest.join('/').replace(/\/$/, ''));
   switch (page) {
     case 'clusters':
-      return <ClusterPage key={name} name={name} />;
+      return name ? <ClusterPage key={name} name={name} /> : <FleetPage />;
     case 'recoveries':
-      return <RecoveryPage key={name} id={name} />;
+      return name ? <RecoveryPage key={name} id={name} /> : <HistoryPage />;
     case 'history':
       return <HistoryPage />;
     case 'audit':

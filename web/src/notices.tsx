@@ -1,5 +1,6 @@
 // Pauses and the observe mode, and what they keep Remora from doing.
 import type { JSX } from 'preact';
+import { ActionButton } from './acting';
 import { capital, plural, time } from './format';
 import { clusterLink } from './router';
 import type { ClusterStatus as Cluster, Paused as Pause } from './types';
@@ -72,6 +73,17 @@ export function Pauses({ clusters, isFleet }: Props): JSX.Element {
     </>
   );
 }
+
+/** One button for each pause that applies to a cluster. */
+export const ResumeButtons = ({ cluster: { name, paused } }: { cluster: Cluster }): JSX.Element => (
+  <>
+    {pausesOf(paused).map(({ fleet }) => (
+      <ActionButton key={fleet} kind={fleet ? 'resume_all' : 'resume'} cluster={name}>
+        {fleet ? 'Resume all clusters' : 'Resume failover'}
+      </ActionButton>
+    ))}
+  </>
+);
 
 export function Suppressed({ cluster: { suppressed = [] } }: { cluster: Cluster }): JSX.Element | null {
   if (suppressed.length === 0) return null;

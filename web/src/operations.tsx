@@ -47,6 +47,7 @@ function effectOf(action: Action, { kind, state, started_at }: Operation): strin
     action === 'pause' ? 'Remora starts no further step until somebody resumes it.' : 'Remora starts no further step.',
     copies && (action === 'pause' ? 'A copy runs to its end.' : 'A copy ends at once.'),
     restarts && 'A stopped server returns to service first.',
+    (restarts || kind === 'drain') && 'A server whose drain has not ended gets reads again.',
   ];
   return texts.filter(Boolean).join(' ');
 }

@@ -5,12 +5,12 @@ import { Acting, type Action } from './acting';
 import { ActionHost } from './action_host';
 import { Banner, Connection } from './answer';
 import { remove } from './api';
-import { type Live, type Overview, clustersOf, useFleet } from './live';
+import { type Live, type Overview, clustersOf, forgetData, useFleet } from './live';
 import { pausesOf } from './notices';
 import { navigate } from './router';
 import type { Session } from './types';
 import { useSession } from './session';
-import { Quotes } from './ui';
+import { Quotes, Status } from './ui';
 
 const links: [string, string][] = [
   ['/ui/', 'Clusters'],
@@ -30,8 +30,9 @@ interface Props {
 export function Page({ nav, live, path, children }: Props): JSX.Element {
   const session = useSession();
   const [action, open] = useState<Action>();
+  const hasLeader = !live.data?.availability.has_no_leader;
   return (
-    <Acting.Provider value={{ role: session?.role ?? '', isCurrent: live.isCurrent, open }}>
+    <Acting.Provider value={{ role: session?.role ?? '', isCurrent: live.isCurrent, hasLeader, open }}>
       <a class="skip" href="#main">
         Go to the content
       </a>
@@ -79,14 +80,27 @@ function reasonsIn(data: Overview | undefined): string[] {
 }
 
 function Logout({ session }: { session: Session }): JSX.Element {
+  const [hasFailed, setFailed] = useState(false);
   const run = async (): Promise<void> => {
-    await remove('/v1/session', {});
+    try {
+      await remove('/v1/session', {});
+    } catch {
+      return setFailed(true);
+    }
+    forgetData();
     navigate('/ui/login');
   };
   return (
-    <button type="button" class="plain" onClick={run}>
-      Log out <bdi>{session.name}</bdi>
-    </button>
+    <>
+      {hasFailed && (
+        <span role="alert">
+          <Status tone="bad">You are still logged in, because the node did not answer.</Status>
+        </span>
+      )}
+      <button type="button" class="plain" onClick={run}>
+        Log out <bdi>{session.name}</bdi>
+      </button>
+    </>
   );
 }
 

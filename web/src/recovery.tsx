@@ -133,7 +133,7 @@ function Record({
                 <Status tone={tone}>{outcome}.</Status>{' '}
                 {outcome === 'Succeeded' && (
                   <>
-                    <Name>{to}</Name> is the new primary.
+                    <Name>{to}</Name> became the primary.
                   </>
                 )}
               </>,
@@ -149,20 +149,22 @@ function Record({
             ['Cause', intent.by ? sentence(intent.reason) : prose(intent.reason)],
             [
               'Lost',
-              <>
-                {loss?.has_loss ? <b>{prose(lostWords(recovery))}</b> : prose(lostWords(recovery))}
-                {loss?.details?.map((text) => (
-                  <p key={text}>{prose(text)}</p>
-                ))}
-                {!!loss?.details?.length && (
-                  <RescuedFiles
-                    cluster={intent.cluster}
-                    server={intent.from}
-                    since={intent.at}
-                    version={loss.details.join()}
-                  />
-                )}
-              </>,
+              loss?.summary !== '' && (
+                <>
+                  {loss?.has_loss ? <b>{prose(lostWords(recovery))}</b> : prose(lostWords(recovery))}
+                  {loss?.details?.map((text) => (
+                    <p key={text}>{prose(text)}</p>
+                  ))}
+                  {!!loss?.details?.length && (
+                    <RescuedFiles
+                      cluster={intent.cluster}
+                      server={intent.from}
+                      since={intent.at}
+                      version={loss.details.join()}
+                    />
+                  )}
+                </>
+              ),
             ],
             [
               ['outage', 'suppressed'].includes(intent.kind) ? 'Reason' : 'Error',

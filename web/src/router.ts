@@ -28,11 +28,13 @@ export function useLocation(): { path: string; query: URLSearchParams } {
   return { path: at.pathname, query: at.searchParams };
 }
 
+const maxValue = 200; // characters; a node refuses a long address, which would break a reload
+
 /** Changes parameters of the address. An empty value removes the parameter. */
 export function withQuery(values: Record<string, string>): string {
   const query = new URLSearchParams(location.search);
   for (const [name, value] of Object.entries(values)) {
-    if (value) query.set(name, value);
+    if (value) query.set(name, value.slice(0, maxValue));
     else query.delete(name);
   }
   const text = query.toString();

@@ -21,6 +21,9 @@ function threads({ io, sql }: Server): string {
   return `IO ${words[io ?? ''] ?? 'not known'}, SQL ${words[sql ?? ''] ?? 'not known'}`;
 }
 
+export const drainWord = ({ servers }: Cluster, server: string): string =>
+  servers?.some(({ addr, is_draining }) => addr === server && is_draining) ? 'Draining' : 'Drained';
+
 export function serverState(server: Server, cluster: Cluster): { tone: Tone; word: string; text: string } {
   const { reach, role } = server;
   const isPrimary = server.addr === cluster.primary;
@@ -43,7 +46,7 @@ export function serverState(server: Server, cluster: Cluster): { tone: Tone; wor
     };
   }
   const text = role === 'replica' ? threads(server) : server.read_only ? 'read-only' : 'accepts writes';
-  if (downtime && !downtime.until) return { tone: 'paused', word: 'Drained', text };
+  if (downtime && !downtime.until) return { tone: 'paused', word: drainWord(cluster, server.addr), text };
   if (downtime?.until)
     return { tone: 'paused', word: 'Downtime', text: `until ${time(downtime.until)}\u00a0UTC · ${text}` };
   if (role !== 'replica') return { tone: 'warn', word: 'Not replicating', text };
@@ -82,9 +85,10 @@ export function ServerCard({ server, cluster }: { server: Server; cluster: Clust
     setOpen(event.newState === 'open');
   };
   useLayoutEffect(() => {
-    if (!open) return;
-    placeCard(card.current!, button.current!.closest('.box')!);
-    card.current!.scrollIntoView({ block: 'nearest' });
+    if (open) placeCard(card.current!, button.current!.closest('.box')!); // the page above it may have grown
+  });
+  useLayoutEffect(() => {
+    if (open) requestAnimationFrame(() => card.current?.scrollIntoView({ block: 'nearest' })); // when it has its size
   }, [open]);
   return (
     <>

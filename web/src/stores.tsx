@@ -53,7 +53,7 @@ function Stores({ name, names }: { name: string; names: string[] }): JSX.Element
             <label>
               Cluster{' '}
               <select value={name} onChange={(event) => navigate(withQuery({ cluster: event.currentTarget.value }))}>
-                {!names.includes(name) && <option>{name}</option>}
+                {!names.includes(name) && <option value={name}>{name.slice(0, 64)}</option>}
                 {names.map((option) => (
                   <option key={option}>{option}</option>
                 ))}

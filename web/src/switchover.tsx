@@ -35,6 +35,7 @@ export function ChangePrimaryDialog({ cluster, kind, subject: wish, option, clos
     if (!to && decision.intent) setTo(decision.intent.to);
     const refusals = decision.refusals ?? [];
     if (!force) setOverridable(refusals.every((refusal) => refusal.overridable) ? refusals : []);
+    else if (!failover && decision.intent && !decision.overridden?.length) setForce(false); // the refusal has gone
   }, [decision]);
   const choose = (server: string): void => {
     setTo(server);
@@ -80,14 +81,15 @@ export function ChangePrimaryDialog({ cluster, kind, subject: wish, option, clos
       label={`${force && !failover ? 'Force: promote' : 'Promote'} ${to || 'a replica'} in ${cluster.name}`}
       command={command('remora', kind, cluster.name, ...words)}
       isTall
+      caution={
+        failover &&
+        forced && (
+          <p class="st warn">A forced failover can lose transactions. If the primary is healthy, use a switchover.</p>
+        )
+      }
       preview={dry}
       run={to && decision?.intent ? run : undefined}
       close={close}>
-      {failover && forced && (
-        <div>
-          <p class="st warn">A forced failover can lose transactions. If the primary is healthy, use a switchover.</p>
-        </div>
-      )}
       <Candidates
         cluster={cluster}
         situation={useContext(Situation)}

@@ -62,11 +62,16 @@ const levels: Record<string, [Tone, string]> = {
   off: ['paused', 'Off'],
 };
 
-function Readiness({ cluster: { readiness, recovery, paused, observed } }: { cluster: Cluster }): JSX.Element {
+/** The level of the readiness, in words. */
+export const levelOf = ({ readiness }: { readiness?: { level: string } }): [Tone, string] =>
+  levels[readiness?.level ?? ''] ?? ['unknown', 'Not known'];
+
+function Readiness({ cluster }: { cluster: Cluster }): JSX.Element {
+  const { readiness, recovery, paused, observed } = cluster;
   const label = 'Automatic failover';
   if (recovery?.intent.kind === 'failover') return <Tile label={label} tone="info" value="In progress" />;
   if (paused || observed) return <Tile label={label} tone="paused" value={observed ? 'Off' : 'Paused'} />;
-  const [tone, value] = levels[readiness?.level ?? ''] ?? ['unknown', 'Not known'];
+  const [tone, value] = levelOf(cluster);
   const reason = /:\s(.*)$/s.exec(readiness?.message ?? '')?.[1];
   return (
     <Tile label={label} tone={tone} value={value}>

@@ -1,6 +1,6 @@
 // Lag and commit time of the last hour, with the recoveries marked.
 import type { JSX } from 'preact';
-import { useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { get, now } from './api';
@@ -53,8 +53,20 @@ interface ChartProps {
 const inWords = (seconds: number | null): string =>
   seconds === null ? '–' : seconds > 0 && seconds < 1 ? `${+(seconds * 1000).toPrecision(2)} ms` : duration(seconds);
 
+function useDarkMode(): boolean {
+  const [isDark, setDark] = useState(false);
+  useLayoutEffect(() => {
+    const mode = matchMedia('(prefers-color-scheme: dark)');
+    mode.onchange = () => setDark(mode.matches);
+    setDark(mode.matches);
+    return () => (mode.onchange = null);
+  }, []);
+  return isDark;
+}
+
 function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
+  const isDark = useDarkMode(); // a canvas does not follow the style sheet
   useLayoutEffect(() => {
     const style = getComputedStyle(box.current!);
     const color = (name: string): string => style.getPropertyValue(`--${name}`);
@@ -90,7 +102,7 @@ function Chart({ title, times, lines, marks, least }: ChartProps): JSX.Element {
       observer.disconnect();
       plot.destroy();
     };
-  }, [times, marks.join()]);
+  }, [times, marks.join(), isDark]);
   const values = lines.flatMap(([, list]) => list.filter((value) => value !== null));
   return (
     <figure class="chart">

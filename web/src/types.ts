@@ -3511,6 +3511,8 @@ export interface components {
             losses?: components["schemas"]["LossNotice"][];
             /** @description News describes a failover of the last hour, until somebody acknowledges it. */
             news?: string;
+            /** @description NewsRecovery is the ID of that failover. */
+            news_recovery?: string;
             /** @description Reverted describes the last change by somebody else that Remora has undone within an hour. */
             reverted?: string;
             /** @description HasNoReader is true if no server gets the reads of the reader hostgroup. */
@@ -3718,6 +3720,14 @@ export interface components {
             activity?: string;
             /** @description See the description of LastRecovery. */
             last?: components["schemas"]["LastRecovery"];
+            /** @description Readiness says whether an automatic failover would work. */
+            readiness: components["schemas"]["ShortReadiness"];
+            /**
+             * Format: date-time
+             * @description AloneSince is since when the commits of the primary may exist only once. It is omitted unless
+             *     the primary is alone.
+             */
+            alone_since?: string;
         };
         /** @description ClusterStatus is a summary of one cluster. */
         ClusterStatus: {
@@ -3756,6 +3766,8 @@ export interface components {
             failover: string;
             /** @description Durability is the durability setting of the policy. */
             durability: string;
+            /** @description Return says when the primary can return to the server that the policy prefers, with the command. */
+            return?: string;
             /**
              * Format: date-time
              * @description AloneSince is since when the commits of the primary may exist only once. It is omitted unless
@@ -3884,6 +3896,18 @@ export interface components {
             /** @description By names the person or program that made the request. */
             by?: string;
         };
+        /** @description Adoption divides the problems of an observed cluster by who corrects them. */
+        DoctorAdoption: {
+            /**
+             * @description Fixes are applied by Remora. Those of the proxies come before it manages the cluster, and
+             *     those of the servers afterwards.
+             */
+            fixes?: components["schemas"]["DoctorFix"][];
+            /** @description AdminSteps are statements that need an admin account of the servers. They come first. */
+            admin_steps?: components["schemas"]["DoctorAdvice"][];
+            /** @description Remaining are the errors and the warnings that need a person, and the incomplete checks. */
+            remaining?: components["schemas"]["DoctorFinding"][];
+        };
         /** @description Advice describes what an operator should do about a finding. */
         DoctorAdvice: {
             /** @description Remedy is the kind of the statements. */
@@ -3901,6 +3925,8 @@ export interface components {
              *     configuration.
              */
             text?: string;
+            /** @description Options are the lines for the option file of the server that Text asks for. */
+            options?: string[];
         };
         /** @description ClusterReadiness indicates whether a cluster is ready for a failover. */
         DoctorClusterReadiness: {
@@ -3993,6 +4019,8 @@ export interface components {
              *     that.
              */
             ready: boolean;
+            /** @description Verdict is what [Report.Judge] says. */
+            verdict?: string;
             /** @description Readiness contains the results of these preflights. */
             readiness?: components["schemas"]["DoctorClusterReadiness"][];
             /** @description Paused are the clusters in which Remora starts no failover, because somebody paused them. */
@@ -4670,6 +4698,10 @@ export interface components {
             to?: string;
             /** @description Outcome describes how the recovery ended. */
             outcome: string;
+            /** @description Lost is the verdict on the data, such as "nothing" or "5 transactions". */
+            lost?: string;
+            /** @description HasLoss is true if acknowledged transactions are lost, or may be. */
+            has_loss?: boolean;
         };
         /** @description LeaderReply names the old and the new leader. */
         LeaderReply: {
@@ -4773,6 +4805,8 @@ export interface components {
             changes: components["schemas"]["ManageChange"][] | null;
             refusals: components["schemas"]["Refusal"][] | null;
             warnings: string[] | null;
+            /** @description Adoption is set if the request has `corrects`. */
+            adoption?: components["schemas"]["DoctorAdoption"];
         };
         /** @description ManageRequest ends the observe mode of a cluster, or starts it with a release. */
         ManageRequest: {
@@ -4785,6 +4819,11 @@ export interface components {
             dry_run?: boolean;
             /** @description By names the person or program that made the request. */
             by?: string;
+            /**
+             * @description Corrects is true if the caller carries out the adoption of the dry run. The errors that this
+             *     corrects are then no reason for a refusal.
+             */
+            corrects?: boolean;
         };
         /** @description ManualSettings are the settings of a person on one server that a recovery may have to change. */
         ManualSettings: {
@@ -5580,6 +5619,10 @@ export interface components {
             };
             /** @description Replication is what the replication account demands of replicas. */
             replication?: components["schemas"]["ReplicationRules"];
+            /** @description Clients are those who use a read-only server. It has one entry for each account and host. */
+            clients?: components["schemas"]["ServerClient"][];
+            /** @description HasReadClients is false if they could not be read. */
+            has_read_clients?: boolean;
         };
         /** @description Preparation is a wait of a switchover for its lagging target. */
         Preparation: {
@@ -6339,6 +6382,13 @@ export interface components {
             /** @description Related are the source and the replicas that the server names after a login. */
             related?: string[];
         };
+        /** @description ServerClient is a program with a session on a server. */
+        ServerClient: {
+            /** @description Description names the session and what it does, without the text of its statement. */
+            description: string;
+            /** @description IsWorking is true if a stop of the server would break work that has begun, such as a backup. */
+            is_working?: boolean;
+        };
         /** @description Record is what the ledger knows about one server. */
         ServerRecord: {
             /** @description Addr is the address that Remora uses for the server. */
@@ -6519,6 +6569,8 @@ export interface components {
              * @description PromotionUntil is when the temporary promotion rule expires.
              */
             promotion_until?: string;
+            /** @description IsDraining is true while a drain still waits for the work on the server. */
+            is_draining?: boolean;
             /** @description Hold is "stop" or "detach" if an operator has done that with Remora. */
             hold?: string;
         };
@@ -6661,6 +6713,14 @@ export interface components {
             headline: string;
             /** @description Cause is the reason why clients cannot write. */
             cause?: string;
+            /** @description HasNoReader is true if no server gets the reads of the reader hostgroup. */
+            has_no_reader?: boolean;
+        };
+        /** @description ShortReadiness is a model.Readiness without details. */
+        ShortReadiness: {
+            level: string;
+            /** @description Message is the level with its reason. */
+            message: string;
         };
         /** @description Shutdown records that a MySQL primary shuts down, or seems to. */
         Shutdown: {
@@ -7529,6 +7589,13 @@ export interface components {
              */
             other_hostgroups?: number[];
             /**
+             * @description SharedServers has the servers of the cluster that also get statements through hostgroups which
+             *     Remora does not manage, with these hostgroups.
+             */
+            shared_servers?: {
+                [key: string]: number[];
+            };
+            /**
              * @description KillsOnDisconnect is true if the proxy ends a running statement with KILL if its client
              *     disconnects.
              */
@@ -7869,6 +7936,11 @@ export interface components {
              *     Then Silence does not show that the source has failed.
              */
             heartbeat_period?: string;
+            /**
+             * @description GivesUp is true if the replica stops after a few failed attempts to connect, as MySQL does by
+             *     default.
+             */
+            gives_up?: boolean;
             /**
              * @description Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
              *     not know it yet.
@@ -8374,6 +8446,7 @@ export type ConfirmDataRequest = components['schemas']['ConfirmDataRequest'];
 export type ControlRequest = components['schemas']['ControlRequest'];
 export type Decision = components['schemas']['Decision'];
 export type DistrustRequest = components['schemas']['DistrustRequest'];
+export type DoctorAdoption = components['schemas']['DoctorAdoption'];
 export type DoctorAdvice = components['schemas']['DoctorAdvice'];
 export type DoctorClusterReadiness = components['schemas']['DoctorClusterReadiness'];
 export type DoctorFinding = components['schemas']['DoctorFinding'];
@@ -8503,6 +8576,7 @@ export type SavedTransaction = components['schemas']['SavedTransaction'];
 export type SeenCommits = components['schemas']['SeenCommits'];
 export type SemiSyncPlan = components['schemas']['SemiSyncPlan'];
 export type ServerCheck = components['schemas']['ServerCheck'];
+export type ServerClient = components['schemas']['ServerClient'];
 export type ServerRecord = components['schemas']['ServerRecord'];
 export type ServerSession = components['schemas']['ServerSession'];
 export type ServerSettings = components['schemas']['ServerSettings'];
@@ -8514,6 +8588,7 @@ export type Session = components['schemas']['Session'];
 export type SessionRequest = components['schemas']['SessionRequest'];
 export type Setting = components['schemas']['Setting'];
 export type ShortAvailability = components['schemas']['ShortAvailability'];
+export type ShortReadiness = components['schemas']['ShortReadiness'];
 export type Shutdown = components['schemas']['Shutdown'];
 export type Site = components['schemas']['Site'];
 export type SiteQuestion = components['schemas']['SiteQuestion'];

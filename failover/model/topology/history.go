@@ -26,6 +26,7 @@ type History struct {
 	hostSeen time.Time
 	// hasAnswered and wasRefused are about the probes of this process.
 	hasAnswered, wasRefused bool
+	refusedSince            time.Time
 }
 
 // shortestBoot is less than any host needs to restart.
@@ -38,7 +39,12 @@ const shortestBoot = 5 * time.Second
 func (h *History) NoteReach(v *View) {
 	h.hasAnswered = h.hasAnswered || v.Reach == Answered
 	h.wasRefused = v.Reach == Refused || (h.wasRefused && v.Reach != Answered)
-	v.WasRefused, v.HasNeverAnswered = h.wasRefused, !h.hasAnswered
+	if v.Reach != Refused {
+		h.refusedSince = time.Time{}
+	} else if h.refusedSince.IsZero() {
+		h.refusedSince = v.At
+	}
+	v.WasRefused, v.RefusedSince, v.HasNeverAnswered = h.wasRefused, h.refusedSince, !h.hasAnswered
 	switch {
 	case v.Reach == TimedOut:
 		h.hostSeen = time.Time{}

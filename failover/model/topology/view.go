@@ -58,6 +58,8 @@ type View struct {
 	State *State `json:"state,omitempty"`
 	// StateAt is the time of State. It can be older than At.
 	StateAt time.Time `json:"state_at,omitzero"`
+	// RefusedSince is since when the server has refused each connection. Reports do not contain it.
+	RefusedSince time.Time `json:"-"`
 	// IsPortClosed is true if the kernel has refused the connection. Reports do not contain it.
 	IsPortClosed bool `json:"-"`
 }

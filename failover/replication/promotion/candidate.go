@@ -171,6 +171,8 @@ func (s *selection) describe(x *Candidate) model.Candidate {
 		switch {
 		case x.donor != nil:
 			c.Rank = append(c.Rank, fmt.Sprintf("will fetch its missing transactions from %s", x.donor.Addr))
+		case x.serversAhead == 0 && slices.ContainsFunc(s.Others(), func(o *assess.Server) bool { return !o.Fresh() }):
+			c.Rank = append(c.Rank, "no server that Remora can read has received more transactions")
 		case x.serversAhead == 0:
 			c.Rank = append(c.Rank, "no other server has received more transactions")
 		default:
