@@ -141,7 +141,8 @@ func (a *app) runAdminSteps(ctx context.Context, f *fleet, cluster string, o *ma
 	}
 	defer d.Close()
 	if !o.hasUser && o.passwordFile == "" {
-		if o.user, err = a.askFor(ctx, "user", "Admin account on the database servers (used only now)", o.user); err != nil {
+		o.user, err = a.askFor(ctx, "user", "Admin account on the database servers (used only now)", o.user)
+		if err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ func TestAnAdoptionRefusesOnlyWhatNobodyWillCorrect(t *testing.T) {
 		refusedIn []Consent
 		who       string
 	}{
-		"a fix of a server":  {main(1, variable("sync_binlog", "0")), []Consent{script}, "fix"},
+		"a fix of a server":  {main(1, unsynced("sync_binlog", "0", "SQL")), []Consent{script}, "fix"},
 		"a fix of a proxy":   {proxy(0, varHold, "10000"), nil, "fix"},
 		"a step of an admin": {shop(0, startsWritable), []Consent{run, script}, "admin"},
 		"an option file":     {main(1, startsWritable), []Consent{plan, run, script}, "person"},

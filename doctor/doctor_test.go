@@ -55,6 +55,9 @@ var sicknesses = []sick{
 	{"report_host", diagnostics.Warning, "b:3306", "specify other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
 	{"read_only_at_boot", diagnostics.Error, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},
 	{"read_only_at_boot", diagnostics.Error, "x:3306", "because `read_only = OFF` is persisted", "RESET PERSIST IF EXISTS read_only", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "OFF"} })},
+	{"read_only_at_boot", diagnostics.Error, "x:3306", "is writable at startup", "", shop(0, func(s *Server) {
+		s.Variables["read_only"], s.Origins = "OFF", map[string]string{"read_only": "COMPILED"}
+	})},
 	{"read_only_at_boot", diagnostics.Hint, "x:3306", "but belongs in the option file", "", shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} })},
 	{"read_only_at_boot", diagnostics.Warning, "x:3306", "is set to `never`", "", all(withPolicy(func(p *policy.Policy) { p.Repair.ReadOnlyPrimary = policy.ReadOnlyNever }),
 		shop(0, func(s *Server) { s.Persisted = map[string]string{"read_only": "ON"} }))},

@@ -35,15 +35,17 @@ type clientEvidence struct {
 
 // readClients returns [model.Preflight.Clients].
 func (a *actor) readClients(ctx context.Context, proxyUsers map[string]string) (_ []model.ServerClient, ok bool) {
-	e := clientEvidence{proxyUsers: proxyUsers, own: a.cfg.User, replication: a.cfg.ReplicationUser}
-	var err error
-	if e.processes, err = a.processes(ctx, a.session); err != nil {
+	processes, err := a.processes(ctx, a.session)
+	if err != nil {
 		return nil, false
 	}
-	if e.transactions, err = a.session.QueryOne(ctx, openTransactions); err != nil {
+	transactions, err := a.session.QueryOne(ctx, openTransactions)
+	if err != nil {
 		return nil, false
 	}
-	e.backupAccounts, _ = a.session.QueryOne(ctx, backupAccounts) // without SELECT there, only running statements show a backup
+	backups, _ := a.session.QueryOne(ctx, backupAccounts) // without SELECT there, only running statements show a backup
+	e := clientEvidence{processes: processes, transactions: transactions, backupAccounts: backups, proxyUsers: proxyUsers,
+		own: a.cfg.User, replication: a.cfg.ReplicationUser}
 	return e.clients(), true
 }
 
@@ -79,13 +81,15 @@ func (e *clientEvidence) clients() []model.ServerClient {
 // application never end, but those of another account belong to a job, such as a dump.
 func (e *clientEvidence) isWorking(p process) bool {
 	_, isApplication := e.proxyUsers[p.user]
-	isIdle := p.command == "Sleep"
+	hasLongStatement := p.command != "Sleep" && p.age >= longWork
 	hasLongTransaction := slices.ContainsFunc(e.transactions, func(t sqltext.Row) bool {
 		return uint64(t.Integer("id")) == p.id && time.Duration(t.Integer("age"))*time.Second >= longWork
 	})
-	isBackup := slices.ContainsFunc(e.backupAccounts, func(x sqltext.Row) bool { return x["name"] == p.user && x.On("only_backups") })
+	isBackup := slices.ContainsFunc(e.backupAccounts, func(x sqltext.Row) bool {
+		return x["name"] == p.user && x.On("only_backups")
+	})
 	isJob := !isApplication && !slices.Contains(systemDatabases, p.database) && p.age < longWork
-	return hasLongTransaction || (!isIdle && p.age >= longWork) || isJob || isBackup
+	return hasLongTransaction || hasLongStatement || isJob || isBackup
 }
 
 // mayWork reports whether somebody would miss a session that does not work now.

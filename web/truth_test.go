@@ -75,7 +75,8 @@ func TestScreenshotsOfTwoServers(t *testing.T) {
 		t.Skip("REMORA_SCREENS names no directory")
 	}
 	ctx := t.Context()
-	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true, Policy: "semi_sync: {blocked: degrade}",
+	f, err := fleet.Start(ctx, lab.ForTest(t, lab.Options{}), fleet.Options{Unencrypted: true,
+		Policy:   "semi_sync: {blocked: degrade}",
 		Topology: lab.Spec{Servers: 2, Server: lab.ServerOptions{SemiSync: true, Resumes: true}}})
 	lab.Must(t, err)
 	node := "http://" + f.APIs[0] + "/ui/"

@@ -45,7 +45,8 @@ func Examine(c *assess.Cluster) model.Examination {
 // describeReturn says whether a switchover to the preferred server would be accepted now.
 func describeReturn(c *assess.Cluster) string {
 	s := c.PreferredToPrimary()
-	if s == nil || c.Observed || c.Intent != nil || !c.Primary.Fresh() || c.IsStandby() {
+	isSteady := c.Intent == nil && c.Primary.Fresh()
+	if s == nil || !isSteady || c.Observed || c.IsStandby() {
 		return ""
 	}
 	command := fmt.Sprintf("`remora switchover %s --to %s`", c.Snapshot.Cluster, s.Addr.ShellWord())

@@ -31,6 +31,7 @@ func healthy() *model.Input {
 		}
 		x.Snapshot.Servers = append(x.Snapshot.Servers,
 			topology.Server{Addr: a, Reach: topology.Up, ReadAt: noon, State: st})
+		x.ServerTests = append(x.ServerTests, model.ServerTest{Server: a, Preflight: model.Preflight{At: noon, HasReadClients: true}})
 		x.Records = x.Records.With(a, func(r *model.Record) { r.BootID = "1" })
 	}
 	return x

@@ -91,6 +91,8 @@ func drawDrainedRestart(t *rapid.T, c *model.Input) model.Operation {
 	op.Tasks = []model.Task{{Server: a, Since: now, Phase: model.PhaseDraining}}
 	op.Tasks[0].Goal = assess.Of(c).Primary.Executed.Set()
 	c.Downtime = []model.Downtime{{Server: a, Operation: op.ID}}
+	c.ServerTests = []model.ServerTest{{Server: a, Preflight: model.Preflight{At: now, HasReadClients: true,
+		Clients: []model.ServerClient{{Description: "a client", IsWorking: scene.OneOf(t, "it works", false, false, true)}}}}}
 	c.Snapshot.Route.Readers = nil
 	c.Operations = model.Operations{op}
 	return op
@@ -118,6 +120,11 @@ func TestOperationsInAnyState(t *testing.T) {
 			return
 		}
 		restarts++
+		isWorking := func(x model.ServerClient) bool { return x.IsWorking }
+		test := c.LastTest(a.Restart)
+		if c.Server(a.Restart).Fresh() && (test == nil || slices.ContainsFunc(test.Preflight.Clients, isWorking)) {
+			t.Fatalf("%s is restarted after the test %+v", a.Restart, test)
+		}
 		others := slices.DeleteFunc(c.Acknowledgers(c.PrimaryAddr), func(s *assess.Server) bool {
 			return s.Addr == a.Restart
 		})

@@ -184,7 +184,8 @@ func (s *server) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !access.Role(who.Role).Includes(access.Read) {
-		s.deny(w, http.StatusForbidden, fmt.Sprintf("a token with the role %s cannot open these pages; use one with the role read", who.Role))
+		s.deny(w, http.StatusForbidden,
+			fmt.Sprintf("a token with the role %s cannot open these pages; use one with the role read", who.Role))
 		return
 	}
 	if _, isUser := s.proxyUser(r); who.Needed && !isUser { // the token of such a user was not checked

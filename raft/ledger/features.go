@@ -45,7 +45,10 @@ var Features = []Feature{
 		"and `async` leaves semi-sync on", Format: 3, Values: []string{string(model.ProveWait), string(event.SemiSyncChanged)}},
 	{Name: FeatureColumnDoubts, Title: "the doubt about a replica that has lacked a column", Format: 3,
 		Values: []string{string(model.DoubtColumnsMissing)}},
+	{Name: featureFullAudit, Title: "the reasons and the results of operations in the audit log", Format: 3},
 }
+
+const featureFullAudit = "full_audit"
 
 // FeatureReplicationTLS names the feature that keeps the TLS options of a promoted replica.
 const FeatureReplicationTLS = "replication_tls"

@@ -21,23 +21,15 @@ func (s *State) recordMove(c *Cluster, e entry, old, next *model.Operation) {
 	isDone := func(t model.Task) bool { return t.Phase == model.PhaseDone }
 	switch {
 	case len(xslices.Filter(next.Tasks, isDone)) > len(xslices.Filter(old.Tasks, isDone)):
-		s.note(e, withReason(c.finishMove(*m, task.OldSource, old.By), old.Reason))
+		s.note(e, s.withReason(c.finishMove(*m, task.OldSource, old.By), old.Reason))
 	case !next.IsOpen():
 		if task.WasReplicating {
 			c.restartAfter(*m)
 		}
 		x := changed(event.ReplicaChanged, c.Name, m.Server, old.By, "Could not %s: %s.", m, next.Message)
 		x.Title = "Could not " + m.String()
-		s.note(e, withReason(x, old.Reason))
+		s.note(e, s.withReason(x, old.Reason))
 	}
-}
-
-// withReason adds what a person has typed for the audit log.
-func withReason(x event.Event, reason string) event.Event {
-	if reason != "" {
-		x.Details = map[string]string{"reason": phrase.Clip(reason, keptMessage)}
-	}
-	return x
 }
 
 // finishMove returns the event of the move.

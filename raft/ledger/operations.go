@@ -159,62 +159,17 @@ func (s *State) storeOperation(c *Cluster, e entry, op model.Operation) {
 		note(t.Server, "has finished "+string(t.Server), "")
 	}
 	switch action := actionOn(&old, &op); {
-	case e.by != "" && (op.State != old.State || (op.IsCancelling != old.IsCancelling && s.Version >= firstAuditedCancel)):
+	case e.by != "" && (op.State != old.State || (op.IsCancelling != old.IsCancelling && s.hasFullAudit())):
 		x := changed(event.OperationChanged, c.Name, op.Server, e.by, "%s %s (operation %s).", action, op.String(), op.ID)
 		x.Title, x.Details = action+" "+op.String(), detailsOf(&op)
-		if old.State == "" && op.Reason != "" {
-			x.Details["reason"] = phrase.Clip(op.Reason, keptMessage)
-		}
-		s.note(e, x)
+		s.note(e, s.withReason(x, phrase.When(old.State == "", "%s", op.Reason)))
 	case op.State != old.State:
 		verb := cmp.Or(map[model.OperationState]string{model.OperationFailed: "has", model.OperationSucceeded: "has",
 			model.OperationExpired: "has"}[op.State], "is")
 		note(op.Server, fmt.Sprintf("%s %s", verb, op.State), op.Message)
 	}
-	if !op.IsOpen() && op.State != old.State {
+	if !op.IsOpen() && op.State != old.State && s.hasFullAudit() {
 		s.noteResult(&op)
-	}
-}
-
-// firstAuditedCancel is the first format in which the cancellation of a paused operation adds an
-// event. All nodes must count the same events.
-const firstAuditedCancel = 3
-
-// actionOn names what a person has done to an operation.
-func actionOn(old, op *model.Operation) string {
-	switch {
-	case old.State == "" && op.State == model.OperationScheduled:
-		return "Scheduled"
-	case old.State == "":
-		return "Started"
-	case op.IsCancelling || op.State == model.OperationCancelled:
-		return "Cancelled"
-	case op.State == model.OperationPaused:
-		return "Paused"
-	default:
-		return "Resumed"
-	}
-}
-
-func detailsOf(op *model.Operation) map[string]string {
-	return map[string]string{"operation": op.ID, "kind": string(op.Kind), "state": string(op.State)}
-}
-
-// noteResult adds the end of an operation to the entry of the person who has started it.
-func (s *State) noteResult(op *model.Operation) {
-	l := *s.Events
-	for _, list := range []*[]event.Event{&l.Audit, &l.List} {
-		n := slices.IndexFunc(*list, func(x event.Event) bool {
-			return x.Kind == event.OperationChanged && x.Details["operation"] == op.ID && x.By != ""
-		})
-		if n >= 0 {
-			*list = slices.Clone(*list)
-			x := &(*list)[n]
-			x.Details = maps.Clone(x.Details)
-			x.Details["result"] = phrase.Clip(string(op.State)+phrase.Colon(op.Message), keptCommand)
-			s.Events = &l
-			return
-		}
 	}
 }
 

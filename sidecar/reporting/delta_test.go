@@ -57,6 +57,7 @@ var ignoredFields = map[string]string{
 	"View.Observer":             "does not change",
 	"View.Server":               "does not change",
 	"View.State":                "is compared field by field",
+	"View.RefusedSince":         "only the leader uses its own",
 	"State.Sources":             "are compared field by field",
 	"State.SemiSync":            "is compared field by field",
 }

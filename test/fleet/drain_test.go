@@ -36,7 +36,8 @@ func TestADrainWaitsForABackupAndNamesOtherWaysToTheServer(t *testing.T) {
 		t.Errorf("another hostgroup still has the server: %s", out.stdout)
 	}
 	audit := w.run("events", "--audit")
-	if audit.want(t, 0, "Started the drain", "Reason: new disks", "Result: succeeded"); strings.Count(audit.stdout, "the drain") != 1 {
+	audit.want(t, 0, "Started the drain", "Reason: new disks", "Result: succeeded")
+	if strings.Count(audit.stdout, "the drain") != 1 {
 		t.Errorf("the drain is not one entry: %s", audit.stdout)
 	}
 

@@ -271,7 +271,7 @@ type Source struct {
 	HeartbeatPeriod Duration `json:"heartbeat_period,omitempty"`
 	// GivesUp is true if the replica stops after a few failed attempts to connect, as MySQL does by
 	// default.
-	GivesUp bool `json:"gives_up,omitempty"`
+	GivesUp bool `json:"gives_up,omitzero" since:"3"`
 	// Silence is the time since the last event or heartbeat from the source. Nil: the sidecar does
 	// not know it yet.
 	Silence *Duration `json:"silence,omitempty"`

@@ -194,7 +194,7 @@ func decideOpen(c *assess.Cluster) model.Decision {
 	in := c.Intent
 	next := "no steps remain"
 	if stages := plan.Remaining(c); len(stages) > 0 {
-		next = fmt.Sprintf("next comes the step \"%s\"", stages[0])
+		next = fmt.Sprintf("the next step is: %s", stages[0])
 		if step := stages[0][0]; step.OnlyWaits {
 			next = step.Reason
 		} else if step.Kind == model.Conclude {

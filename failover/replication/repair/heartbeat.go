@@ -100,8 +100,8 @@ func WrongChannelTimes(c *assess.Cluster, r *assess.Server) *reason.Reason {
 // as the replica has no lag.
 func CanRepairChannelTimes(c *assess.Cluster, r *assess.Server) bool {
 	isDirect := slices.Contains(c.DirectReplicas, r) && r.Replicates() && r.ChannelTo(c.PrimaryAddr).GTID
-	losesDelayedEvents := r.IsDelayed() && r.Traits.DropsRelayLog
-	return c.Policy.Repair.HeartbeatPeriod && isDirect && r.MayBeMoved() && !losesDelayedEvents && WrongChannelTimes(c, r) != nil
+	isHarmless := r.MayBeMoved() && (!r.IsDelayed() || !r.Traits.DropsRelayLog)
+	return c.Policy.Repair.HeartbeatPeriod && isDirect && isHarmless && WrongChannelTimes(c, r) != nil
 }
 
 // keepsUp is the maximum lag of a replica that is reconnected only to change a setting.

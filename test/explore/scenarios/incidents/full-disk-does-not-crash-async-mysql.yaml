@@ -1,4 +1,4 @@
-# Without semi-sync too, MySQL aborts if a session is killed while it waits for space in the binary log.
+# Also without semi-sync, a session that waits for space in the binary log must not be killed.
 environment: {version: mysql-8.4}
 steps:
   - fill-disk primary
