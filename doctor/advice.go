@@ -49,6 +49,11 @@ func (c *Cluster) alike() bool {
 	})
 }
 
+// hasMySQL reports whether a readable server of the cluster runs MySQL.
+func (c *Cluster) hasMySQL() bool {
+	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.read() && !s.mariadb() })
+}
+
 // receives reports whether the server is a replica whose channels all run.
 func (s *Server) receives() bool {
 	return s.is.IsReplica() && !slices.ContainsFunc(s.is.Channels, func(x *assess.Channel) bool { return !x.Runs() })

@@ -51,6 +51,7 @@ var sicknesses = []sick{
 		variable("skip_name_resolve", "OFF")(s)
 		variable("max_connect_errors", "100")(s)
 	})},
+	{"channel_heartbeat", diagnostics.Warning, "b:3306", "is 30s instead of 0.5 s", "", main(1, func(s *Server) { s.State.Sources[0].HeartbeatPeriod = 30 * second })},
 	{"report_host", diagnostics.Warning, "b:3306", "not set", "", main(1, func(s *Server) { s.State.ReportedAs = "" })},
 	{"report_host", diagnostics.Warning, "b:3306", "specify other:3306", "", main(1, func(s *Server) { s.State.ReportedAs = "other:3306" })},
 	{"read_only_at_boot", diagnostics.Error, "b:3306", "is writable at startup, because read_only is OFF (variable source: compile-time)", "", main(1, func(s *Server) { s.Variables["read_only"], s.Origins["read_only"] = "OFF", "COMPILE-TIME" })},

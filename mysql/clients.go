@@ -88,8 +88,8 @@ func (e *clientEvidence) isWorking(p process) bool {
 	isBackup := slices.ContainsFunc(e.backupAccounts, func(x sqltext.Row) bool {
 		return x["name"] == p.user && x.On("only_backups")
 	})
-	isJob := !isApplication && !slices.Contains(systemDatabases, p.database) && p.age < longWork
-	return hasLongTransaction || hasLongStatement || isJob || isBackup
+	isBusy := p.open || (!slices.Contains(systemDatabases, p.database) && p.age < longWork)
+	return hasLongTransaction || hasLongStatement || (isBusy && !isApplication) || isBackup
 }
 
 // mayWork reports whether somebody would miss a session that does not work now.

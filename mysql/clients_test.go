@@ -25,6 +25,7 @@ func TestADrainWaitsForWorkAndNamesOtherClients(t *testing.T) {
 		"the shell of an admin":            {session("root", "localhost", "", "Sleep", "40"), "", named},
 		"change data capture":              {session("cdc", "kafka", "", "Binlog Dump", "900"), "", named},
 		"a dump between two tables":        {session("etl", "batch", "shop", "Sleep", "0"), "", awaited},
+		"a dump that has just begun":       {session("etl", "batch", "", "Sleep", "0"), "0", awaited},
 		"a dump that waits for its disk":   {session("root", "localhost", "shop", "Sleep", "40"), "60", awaited},
 		"a report in another hostgroup":    {session("app", "node1", "shop", "Query", "5"), "", awaited},
 		"a backup that copies files":       {session("backup", "localhost", "", "Sleep", "600"), "", awaited},

@@ -70,7 +70,7 @@ type Advice struct {
 }
 
 // IsZero reports whether there is no advice.
-func (a Advice) IsZero() bool { return len(a.Statements) == 0 && a.Text == "" }
+func (a Advice) IsZero() bool { return len(a.Statements)+len(a.Options) == 0 && a.Text == "" }
 
 // HasSameStatements reports whether two advices run the same statements in the same place.
 func (a Advice) HasSameStatements(o Advice) bool {

@@ -523,7 +523,7 @@ func (t *decider) blockedUntil(end func(*model.Refusal) Action, no *model.Refusa
 	case lasts > patience:
 		return end(no)
 	case lasts < proofTime: // readings of different ages can look like a problem
-		return Action{Activity: "waiting for new readings of the servers", IsBlocked: true}
+		return Action{Activity: "checking the servers again", IsBlocked: true}
 	}
 	return Action{Activity: no.Message + phrase.When(no.Remedy != "", "; if that lasts, %s", no.Remedy), IsBlocked: true}
 }

@@ -151,7 +151,11 @@ func (in *Incident) writes() string {
 // ownEntries returns what the record of the recovery contains.
 func (in *Incident) ownEntries() (all []Entry) {
 	r, i := &in.Recovery, &in.Recovery.Intent
-	all = append(all, Entry{At: i.At, Text: "Decided: " + i.Reason})
+	decision := "Decided on the " + i.Title() // the summary has the reason
+	if i.Kind == model.KindOutage || i.Kind == model.KindSuppressed {
+		decision = "Decided: " + i.Reason
+	}
+	all = append(all, Entry{At: i.At, Text: decision})
 	for _, s := range r.Steps {
 		e := Entry{At: s.Started, Took: phrase.Duration(s.Took.D()), Text: s.Step.String()}
 		if s.Error != "" {

@@ -65,6 +65,9 @@ func TestOneCommandAdoptsAClusterWithTheDefaultsOfItsPackages(t *testing.T) {
 	out := manage(lab.RootUser.Password, "--yes")
 	t.Log(out.stderr, out.stdout)
 	out.want(t, 0, "Remora manages cluster main", "sync_binlog = 1", "mysql-connect_timeout_server_max", "reconnect to the primary")
+	if !isMySQL {
+		out.want(t, 0, "[mysqld]", "slave_parallel_threads = 32  # needs no restart")
+	}
 	eventually(t, ctx, "a cluster without errors", func() (bool, string) {
 		out := remora(t, ctx, f, "", "doctor").stdout
 		return mentions(out, "ready, without loss") && !strings.Contains(out, "ERROR") && !strings.Contains(out, "[channel_retry]"), out

@@ -42,9 +42,9 @@ func TestADrainWaitsForABackupAndNamesOtherWaysToTheServer(t *testing.T) {
 	}
 
 	must(t, w.Proxies[0].Exec(w.ctx, "DELETE FROM mysql_servers WHERE hostgroup_id = 77", "LOAD MYSQL SERVERS TO RUNTIME"))
-	eventually(t, w.ctx, "a drain without a reservation", func() (bool, string) {
+	eventually(t, w.ctx, "a drain that no longer names the hostgroup", func() (bool, string) {
 		out := w.run("server", "drain", fleet.Cluster, replica.Addr).stdout
-		return strings.Contains(out, "You can stop the server"), out
+		return strings.Contains(out, "succeeded") && !strings.Contains(out, "hostgroup 77"), out
 	})
 	w.verify(true, "lab.writes")
 }

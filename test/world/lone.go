@@ -28,6 +28,12 @@ func NewLoneSchedule(seed uint64, isMySQL bool) Schedule {
 		moments = append(moments, at, at+time.Second, at+away.For)
 		at += away.For
 	}
+	if seed%3 == 0 { // the primary dies while the replicas still fetch what it has committed alone
+		back := s.Faults[0].At + s.Faults[0].For
+		s.Faults = append(s.Faults[:1],
+			Fault{Kind: Slow, At: back, For: 5 * time.Second, Who: []string{"a"}, OtherSide: d.replicas(), Delay: time.Second / 10},
+			Fault{Kind: Crash, At: back + d.between(time.Second, 4*time.Second), For: 5 * time.Second, Who: []string{"primary"}})
+	}
 	for range 1 + r.IntN(3) {
 		f := pick(r, Fault{Kind: Crash, Who: []string{"primary"}}, Fault{Kind: PowerLoss, Who: []string{"primary"}},
 			Fault{Kind: Freeze, Who: []string{"primary"}}, Fault{Kind: Kill, Who: []string{"leader"}},

@@ -61,7 +61,7 @@ func NoRoute(c *assess.Cluster) model.Refusal {
 	if refusal != nil {
 		r.Message, r.Remedy, r.Action = refusal.Message, refusal.Remedy, refusal.Action
 	} else {
-		r.Message = fmt.Sprintf("the cluster has no primary yet; Remora is about to route writes to %s", route.Writer)
+		r.Message = fmt.Sprintf("Remora has just found the primary %s, and has not recorded it yet", route.Writer)
 		r.Action = new(advice.Wait.Now())
 	}
 	return r

@@ -109,7 +109,11 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 		steps = append(slices.DeleteFunc(steps, func(s model.Step) bool { return s.Kind == model.SetSemiSync }), all...)
 	}
 	for _, step := range steps {
-		if step.Kind != model.Repoint || !repair.CanRepairChannelTimes(active, active.Server(step.Target)) {
+		switch {
+		case step.Kind == model.Repoint && repair.CanRepairChannelTimes(active, active.Server(step.Target)): // see below
+		case step.Kind == model.SetSemiSync && step.Target != c.PrimaryAddr && c.Policy.Durability == policy.SemiSync:
+			list = append(list, model.ManageChange{Node: string(step.Target), Description: "set semi-sync for the role of a replica"})
+		default:
 			list = append(list, model.ManageChange{Node: string(step.Target),
 				Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
 		}

@@ -96,7 +96,7 @@ func (x *preflight) relyOn(s *assess.Server, role string, faults []model.Refusal
 		account = "the replication account could not be tried, but its rules show no obstacle"
 	}
 	x.evidence = append(x.evidence, fmt.Sprintf("%s %s: in the last preflight, Remora had all privileges, and %s. "+
-		"Neither its replication nor a step there has an error", s.Addr, role, account))
+		"Its replication has no error, and no repair has failed there", s.Addr, role, account))
 }
 
 // whyApplierIsUnproved returns for how long the future primary has applied nothing, unless a lock

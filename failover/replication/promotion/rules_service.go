@@ -102,7 +102,8 @@ var serviceRules = []rule{
 			if why := x.WhyNeverAlone(); why != nil && s.Degrades() {
 				behind = append(behind, why.String())
 			}
-			return reason.If(have < want, "%s would have too few semi-sync replicas (%d available, %d required)%s",
+			return reason.If(have < want, 
+				"as the new primary, %s would have too few semi-sync replicas (%d below it, %d required)%s",
 				x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 		},
 		// A running replica may be unable to replicate from x.
