@@ -59,6 +59,8 @@ type ServerCheck struct {
 	IsWritable bool `json:"is_writable,omitempty"`
 	// Related are the source and the replicas that the server names after a login.
 	Related []topology.Addr `json:"related,omitempty"`
+	// UnnamedReplicas counts its further replicas, which have no report_host.
+	UnnamedReplicas int `json:"unnamed_replicas,omitempty"`
 }
 
 // TrustRequest lets servers receive passwords.

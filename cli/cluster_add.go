@@ -192,8 +192,8 @@ func viewNewCluster(p *page, name string, spec policy.Cluster) {
 
 // hasTwoServers reports whether the seeds show a primary with one replica, and no other server.
 func hasTwoServers(seeds []api.ServerCheck) bool {
-	hasOneReplica := func(c api.ServerCheck) bool { return c.IsWritable && len(c.Related) == 1 }
-	hasOthers := func(c api.ServerCheck) bool { return len(c.Related) > 1 }
+	hasOneReplica := func(c api.ServerCheck) bool { return c.IsWritable && len(c.Related)+c.UnnamedReplicas == 1 }
+	hasOthers := func(c api.ServerCheck) bool { return len(c.Related)+c.UnnamedReplicas > 1 }
 	return len(seeds) <= 2 && slices.ContainsFunc(seeds, hasOneReplica) && !slices.ContainsFunc(seeds, hasOthers)
 }
 
@@ -216,7 +216,7 @@ func (a *app) addCluster(ctx context.Context, f *fleet, r api.ConfigRequest, nam
 	failed := xslices.Filter(found, func(c api.ServerCheck) bool { return c.Error != "" })
 	if len(failed) > 0 && !o.isForced {
 		return exitWith(exitRefused, n.explain(fmt.Errorf("cluster %s was not added, because Remora cannot log in to %s\n%s\n"+
-			"Remora's accounts must exist on that cluster; see docs/operate/servers.md#add-a-cluster. To add it while a "+
+			"Remora's accounts must exist on that cluster: pipe `sudo remora init accounts` to its primary. To add it while a "+
 			"seed is down, use --force", name, describeServers(failed),
 			xslices.Join(failed, "\n", func(c api.ServerCheck) string { return fmt.Sprintf("- %s: %s", c.Server, c.Error) }))))
 	}

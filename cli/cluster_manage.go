@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -105,6 +106,9 @@ func (a *app) adopt(ctx context.Context, f *fleet, cluster string, o *manageOpti
 	if err != nil {
 		return err
 	}
+	if len(shown.Adoption.AdminSteps) > 0 {
+		o.awaitEffects(ctx, f, cluster)
+	}
 	reply, err := api.ManageCluster.Send(ctx, f.ask("manage "+cluster), o.ManageRequest, cluster)
 	if err != nil {
 		a.showOnStderr(func(p *page) { viewFailedFixes(p, before.Results) })
@@ -119,8 +123,21 @@ func (a *app) adopt(ctx context.Context, f *fleet, cluster string, o *manageOpti
 	return errors.Join(err, a.give(manageOutput{reply, results}, func(p *page) {
 		p.say(0, good, "Remora manages cluster %s.", cluster)
 		viewFailedFixes(p, results)
-		viewRemaining(p, shown.Adoption.Remaining)
+		viewRemaining(p, shown.Adoption.Remaining, "They take effect at the next restart; drain a server before that.")
 	}), exitIf(hasFailed, exitUnhealthy))
+}
+
+// effectTime is how long the sidecars may need to see what an admin has changed.
+const effectTime = 10 * time.Second
+
+// awaitEffects waits until the leader no longer sees the problems that the admin has corrected.
+func (o *manageOptions) awaitEffects(ctx context.Context, f *fleet, cluster string) {
+	for began := time.Now(); time.Since(began) < effectTime; {
+		plan, err := o.plan(ctx, f, cluster)
+		if err != nil || len(plan.Refusals)+len(plan.Adoption.AdminSteps) == 0 || !pause(ctx, retryEvery) {
+			return
+		}
+	}
 }
 
 // manageOutput is the JSON output of an adoption.

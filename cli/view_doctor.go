@@ -90,7 +90,7 @@ func places(r diagnostics.Report, same []diagnostics.Finding) string {
 	text := xslices.Join(same, ", ", func(f diagnostics.Finding) string { return f.Location })
 	switch cluster := same[0].Cluster; {
 	case len(r.Clusters) == 1 && len(same) > 1 && len(same) == r.Servers && isServer(same[0].Location):
-		return fmt.Sprintf("all %d servers", len(same))
+		return cmp.Or(phrase.When(len(same) == 2, "both servers"), fmt.Sprintf("all %d servers", len(same)))
 	case len(r.Clusters) > 1 && cluster != "" && !strings.Contains(text, cluster):
 		return text + ", cluster " + cluster
 	}

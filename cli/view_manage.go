@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/xslices"
 )
@@ -16,7 +17,7 @@ func viewManageDryRun(p *page, cluster string, r api.ManageRequest, plan *api.Ma
 	if len(plan.Refusals) == 0 {
 		p.say(0, good, "Remora is ready to manage %s. Nothing was changed.", cluster)
 		viewManagePlan(p, plan)
-		viewRemaining(p, plan.Adoption.Remaining)
+		viewRemaining(p, plan.Adoption.Remaining, "They can wait until Remora manages the cluster.")
 		p.say(0, plain, "To continue, run: remora cluster manage %s%s", cluster, phrase.When(r.Force, " --force"))
 		return
 	}
@@ -27,7 +28,16 @@ func viewManageDryRun(p *page, cluster string, r api.ManageRequest, plan *api.Ma
 	if r.DryRun {
 		viewManagePlan(p, plan)
 	}
-	viewRemaining(p, plan.Adoption.Remaining)
+	needsRestart := slices.ContainsFunc(plan.Adoption.Remaining, func(f diagnostics.Finding) bool {
+		return f.Severity == diagnostics.Error && isOnlyOptions(f)
+	})
+	viewRemaining(p, xslices.Filter(plan.Adoption.Remaining, func(f diagnostics.Finding) bool {
+		return f.Severity == diagnostics.Error || (needsRestart && isOnlyOptions(f)) // one restart for all lines
+	}), "Then restart one server at a time. The primary starts read-only, so run `SET GLOBAL read_only=0` there.")
+}
+
+func isOnlyOptions(f diagnostics.Finding) bool {
+	return len(f.Advice.Options) > 0 && len(f.Advice.Statements) == 0
 }
 
 // viewManagePlan shows the corrections together with the other changes of each place.
@@ -51,32 +61,30 @@ func viewManagePlan(p *page, plan *api.ManageReply) {
 	viewChanges(p, &all, true)
 }
 
-// viewRemaining shows what needs a person. The lines for each option file come together.
-func viewRemaining(p *page, findings []diagnostics.Finding) {
-	var lines api.ManageReply
+// viewRemaining shows what needs a person. The lines for each option file come together, and
+// `afterwards` follows them.
+func viewRemaining(p *page, findings []diagnostics.Finding, afterwards string) {
+	var lines []model.ManageChange
 	var others diagnostics.Report
-	needsRestart := false
 	for _, f := range findings {
-		isOnlyOptions := len(f.Advice.Options) > 0 && len(f.Advice.Statements) == 0
-		if !isOnlyOptions {
+		if !isOnlyOptions(f) {
 			others.Findings = append(others.Findings, f)
 			continue
 		}
-		needsRestart = needsRestart || f.Severity != diagnostics.Hint
-		note := map[diagnostics.Severity]string{diagnostics.Error: "  # required", diagnostics.Hint: "  # needs no restart"}
 		for _, line := range f.Advice.Options {
-			lines.Changes = append(lines.Changes, model.ManageChange{Node: f.Location, Description: line + note[f.Severity]})
+			isRequired := f.Severity == diagnostics.Error || f.Check == condition.ReadOnlyAtBoot
+			lines = append(lines, model.ManageChange{Node: f.Location, Description: line + phrase.When(isRequired, "  # required")})
 		}
 	}
-	if len(lines.Changes) > 0 {
-		p.heading("Add these lines to the section [mysqld] of the option files%s:",
-			phrase.When(needsRestart, ", and restart one server at a time"))
-		for _, group := range groupChanges(lines.Changes) {
+	if len(lines) > 0 {
+		p.heading("Make sure that the section [mysqld] of the option files has these lines:")
+		for _, group := range groupChanges(lines) {
 			p.wrapped(2, cell{}, bold, group.heading)
 			for _, line := range group.changes {
 				p.say(4, plain, "%s", line)
 			}
 		}
+		p.wrapped(2, cell{}, plain, afterwards)
 	}
 	if len(others.Findings) > 0 {
 		p.heading("Correct these yourself; `remora doctor` says why:")

@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/assess"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/condition"
 )
 
 // Consent says what the caller of `remora cluster manage` does about the problems.
@@ -20,10 +21,15 @@ type Consent struct {
 // Adopt divides the problems of an observed cluster by who corrects them, and returns the errors
 // that prevent its management.
 func Adopt(f *Facts, consent Consent) (a diagnostics.Adoption, refusals []model.Refusal) {
-	for _, x := range examine(f, true).Findings {
+	findings := examine(f, true).Findings
+	// Without a plugin or a privilege no failover works. The run after the dry run checks that again.
+	lacksBasics := consent.IsDryRun && consent.Corrects && slices.ContainsFunc(findings, func(x diagnostics.Finding) bool {
+		return x.Severity == diagnostics.Error && needsAdmin(&x)
+	})
+	for _, x := range findings {
 		isCorrectable := x.Fix != nil || needsAdmin(&x)
 		switch {
-		case isSetByManage(&x):
+		case isSetByManage(&x), lacksBasics && (x.Check == "candidate" || x.Check == "preflight"):
 			continue
 		case x.Fix != nil:
 			a.Fixes = append(a.Fixes, *x.Fix)
@@ -32,21 +38,36 @@ func Adopt(f *Facts, consent Consent) (a diagnostics.Adoption, refusals []model.
 		case !isCorrectable && x.Severity != diagnostics.Hint:
 			a.Remaining = append(a.Remaining, x)
 		}
-		if isCorrectable && len(x.Advice.Options) > 0 {
-			a.Remaining = append(a.Remaining, diagnostics.Finding{Check: x.Check, Severity: diagnostics.Hint, Cluster: x.Cluster,
-				Location: x.Location, Message: x.Message, Reason: x.Reason, Advice: diagnostics.Advice{Options: x.Advice.Options}})
+		if isCorrectable && len(x.Advice.Options) > 0 && !isRepeatedAtStart(&x) {
+			a.Remaining = append(a.Remaining, onlyOptions(x, x.Advice.Options...))
 		}
 		isStillToCome := consent.IsDryRun || (x.Fix != nil && x.Fix.Server != "")
 		if x.Severity == diagnostics.Error && (!isCorrectable || !consent.Corrects || !isStillToCome) {
 			refusals = append(refusals, refuseToManage(&x, isCorrectable && !consent.Corrects))
 		}
 	}
+	for _, x := range findings { // after a refusal, nobody runs the steps before the restart that an error may need
+		if len(refusals) > 0 && x.Advice.Remedy == diagnostics.StartReadOnly {
+			a.Remaining = append(a.Remaining, onlyOptions(x, "super_read_only = ON"))
+		}
+	}
 	return a, refusals
+}
+
+// onlyOptions returns what remains of a finding after its correction: lines for the option file.
+func onlyOptions(x diagnostics.Finding, lines ...string) diagnostics.Finding {
+	x.Severity, x.Fix, x.Advice = diagnostics.Hint, nil, diagnostics.Advice{Options: lines}
+	return x
 }
 
 // isSetByManage reports whether a finding is about a variable that each sidecar keeps in its proxy.
 func isSetByManage(x *diagnostics.Finding) bool {
 	return (x.Check == checkKills || x.Check == checkRetries) && x.Fix != nil
+}
+
+// isRepeatedAtStart reports whether Remora applies a fix again after each start of the server.
+func isRepeatedAtStart(x *diagnostics.Finding) bool {
+	return x.Check == condition.Durability && x.Fix != nil && x.Fix.Settings[0].Name == "sync_binlog"
 }
 
 // needsAdmin reports whether the statements of a finding need no decision, but more privileges than

@@ -12,20 +12,25 @@ func TestAnAdoptionRefusesOnlyWhatNobodyWillCorrect(t *testing.T) {
 	startsWritable := func(s *Server) {
 		s.Variables["read_only"], s.Origins = "OFF", map[string]string{"read_only": "COMPILED"}
 	}
+	wasSetLater := func(s *Server) { s.Origins = map[string]string{"read_only": "DYNAMIC"} }
 	plan, run, script := Consent{Corrects: true, IsDryRun: true}, Consent{Corrects: true}, Consent{}
 	for name, c := range map[string]struct {
 		spoil     func(*Facts)
 		refusedIn []Consent
 		who       string
 	}{
-		"a fix of a server":  {main(1, unsynced("sync_binlog", "0", "SQL")), []Consent{script}, "fix"},
-		"a fix of a proxy":   {proxy(0, varHold, "10000"), nil, "fix"},
-		"a step of an admin": {shop(0, startsWritable), []Consent{run, script}, "admin"},
-		"an option file":     {main(1, startsWritable), []Consent{plan, run, script}, "person"},
+		"a fix of a server": {main(1, func(s *Server) { s.Variables["sync_binlog"], s.State.MayLoseCommits = "0", true }),
+			[]Consent{script}, "fix"},
+		"a fix of a proxy":           {proxy(0, varHold, "10000"), nil, "fix"},
+		"a step of an admin":         {shop(0, startsWritable), []Consent{run, script}, "admin"},
+		"an unproved start of MySQL": {shop(0, wasSetLater), nil, "admin"},
+		"the same on MariaDB":        {main(1, wasSetLater), nil, "person"},
+		"an option file":             {main(1, startsWritable), []Consent{plan, run, script}, "person"},
 	} {
 		for _, consent := range []Consent{plan, run, script} {
 			f := well()
 			f.Clusters[0].Observed, f.Clusters[1].Observed = true, true
+			f.Clusters[0].Servers[0].Origins = nil // see the unproved starts
 			c.spoil(f)
 			a, refusals := Adopt(f, consent)
 			if (len(refusals) > 0) != slices.Contains(c.refusedIn, consent) {

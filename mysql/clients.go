@@ -89,7 +89,8 @@ func (e *clientEvidence) isWorking(p process) bool {
 		return x["name"] == p.user && x.On("only_backups")
 	})
 	isBusy := p.open || (!slices.Contains(systemDatabases, p.database) && p.age < longWork)
-	return hasLongTransaction || hasLongStatement || (isBusy && !isApplication) || isBackup
+	isJob := isBackup || (isBusy && !isApplication)
+	return hasLongTransaction || hasLongStatement || isJob
 }
 
 // mayWork reports whether somebody would miss a session that does not work now.

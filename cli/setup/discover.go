@@ -116,7 +116,7 @@ func (c *Cluster) StatelessAdvice() []string {
 	})
 	advice := diagnostics.StatelessAdvice(pinned, diagnostics.StoredPrograms{}, time.Now())
 	if len(advice) == 0 {
-		found := "has found none now"
+		found := "sees no such session now"
 		if c.Proxy.PinnedError != nil || slices.ContainsFunc(pinned, func(s diagnostics.PinnedSessions) bool { return s.IsHidden }) {
 			found = "could not read which users have such sessions"
 		}

@@ -183,5 +183,5 @@ func adviseStop(op *model.Operation) string {
 	if ways, isUsed := xslices.Find(op.Warnings, func(w string) bool { return strings.HasPrefix(w, stillUsed) }); isUsed {
 		return ways + " These clients get errors if you stop the server, so move them first. " + undrain
 	}
-	return "you can stop the server. " + undrain
+	return "you can stop the server, unless a client connects to it directly; none has a session now. " + undrain
 }

@@ -160,5 +160,8 @@ func noteLogin(check *api.ServerCheck, found doctor.Server, known topology.Ident
 	hasData := found.State != nil && !found.State.Executed.Empty()
 	check.IsMember = check.IsMember && hasData && known.Matches(found.State)
 	check.IsWritable = found.State.Writable()
+	if found.State != nil {
+		check.UnnamedReplicas = found.State.UnnamedReplicas
+	}
 	check.Related = xslices.Filter(checkup.ReportedBy(found.State), func(a topology.Addr) bool { return a != "" })
 }

@@ -21,7 +21,8 @@ func withPackageDefaults(ctx context.Context, db *lab.Topology) error {
 			if err := s.Restart(ctx); err != nil {
 				return err
 			}
-			if err := s.Exec(ctx, "UNINSTALL PLUGIN rpl_semi_sync_source", "UNINSTALL PLUGIN rpl_semi_sync_replica"); err != nil {
+			if err := s.Exec(ctx, "SET GLOBAL read_only=OFF", "UNINSTALL PLUGIN rpl_semi_sync_source",
+				"UNINSTALL PLUGIN rpl_semi_sync_replica"); err != nil {
 				return err
 			}
 			statements = []string{"SET GLOBAL super_read_only=ON", "STOP REPLICA",
@@ -66,7 +67,7 @@ func TestOneCommandAdoptsAClusterWithTheDefaultsOfItsPackages(t *testing.T) {
 	t.Log(out.stderr, out.stdout)
 	out.want(t, 0, "Remora manages cluster main", "sync_binlog = 1", "mysql-connect_timeout_server_max", "reconnect to the primary")
 	if !isMySQL {
-		out.want(t, 0, "[mysqld]", "slave_parallel_threads = 32  # needs no restart")
+		out.want(t, 0, "[mysqld]", "slave_parallel_threads = 32", "read_only = ON")
 	}
 	eventually(t, ctx, "a cluster without errors", func() (bool, string) {
 		out := remora(t, ctx, f, "", "doctor").stdout

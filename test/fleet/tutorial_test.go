@@ -225,7 +225,9 @@ func (s *site) follow(i int, line, page string) {
 		s.await(line, "Observed")
 	case line == "remora cluster manage main":
 		s.await(line+" --yes --dry-run", "") // the reader is slower than the test
-		s.want(i, line+" --yes", "", 0, "Remora will make these changes", "Remora manages cluster main")
+		password := filepath.Join(s.t.TempDir(), "password")
+		must(s.t, os.WriteFile(password, []byte(lab.RootUser.Password), 0o600))
+		s.want(i, line+" --yes --password-file "+password, "", 0, "Remora will make these changes", "Remora manages cluster main")
 	case strings.HasPrefix(line, "remora switchover"):
 		s.await("remora status", "Healthy")
 		s.await(line+" --dry-run", "") // Remora refuses while a replica lags

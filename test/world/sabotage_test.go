@@ -61,15 +61,15 @@ var (
 )
 
 var sabotages = []sabotage{
-	{"lone: turn semi-sync off before the record", "invariant 20", 1, []edit{
+	{"lone: turn semi-sync off before the record", "invariant 20", 6, []edit{
 		always("sidecar/leader/runner/lowered.go", "!step.Limits.LowersWait"),
 	}},
-	{"lone: end the record before the replica has caught up", "invariant 4", 1, []edit{
+	{"lone: end the record before the replica has caught up", "invariant 4", 33, []edit{
 		prefix("failover/assess/semisync_lowered.go", "case SABOTAGED && inForce > 0:\nr.Lowered = nil\n", "case x.Proof == nil:"),
 		always("failover/assess/semisync.go", "lacks == 0"),
 		trustLastReading,
 	}},
-	{"lone: replace a lone primary", "invariant 4", 1, []edit{
+	{"lone: replace a lone primary", "invariant 4", 19, []edit{
 		always("failover/assess/semisync_lowered.go", "!c.Lowered().IsAlone()"),
 		never("raft/ledger/lowered.go", "isAlone && in.Kind == model.KindFailover"),
 		trustLastReading,

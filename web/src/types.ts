@@ -6381,6 +6381,8 @@ export interface components {
             is_writable?: boolean;
             /** @description Related are the source and the replicas that the server names after a login. */
             related?: string[];
+            /** @description UnnamedReplicas counts its further replicas, which have no report_host. */
+            unnamed_replicas?: number;
         };
         /** @description ServerClient is a program with a session on a server. */
         ServerClient: {

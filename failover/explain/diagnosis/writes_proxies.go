@@ -105,7 +105,14 @@ func isShownClosed(c *assess.Cluster, p topology.Proxy) bool {
 		return true
 	}
 	isReporting := !p.LeaseExpired && !p.Seen.IsZero() && !p.Hung
-	return isReporting && !isUnread(c, p) && !isReportOutdated(c, p)
+	return isReporting && !isUnread(c, p) && !isReportOutdated(c, p) && !writesToWritableReplica(c, p)
+}
+
+// writesToWritableReplica reports whether another tool routes writes to a second writable server.
+func writesToWritableReplica(c *assess.Cluster, p topology.Proxy) bool {
+	s := c.Server(p.Writer)
+	isOther := p.Mode == topology.Open && s != c.Primary
+	return c.Observed && isOther && s.Fresh() && s.Writable()
 }
 
 // isUnread reports whether a sidecar has not read the writer of its proxy since its start.

@@ -355,6 +355,10 @@ func WhyProxyBlocks(c *assess.Cluster, p topology.Proxy) (cause *reason.Reason, 
 			Saying("check proxysql.user and proxysql.password in the sidecar configuration on %s", p.Node))
 	case isReportOutdated(c, p):
 		return because("The sidecar on NODE has not reported the current writer.")
+	case writesToWritableReplica(c, p):
+		return because("ProxySQL on NODE sends writes to "+string(p.Writer)+", which is writable but is not the primary. "+
+			"The primary does not get these writes.", read("docs/start/requirements.md#settings-in-mycnf", p.Writer).
+			Saying("set %s read-only at once, and also in its option file", p.Writer))
 	case c.Observed && failure == "" && !isUnread(c, p):
 		return because("ProxySQL on NODE is not routing writes to this cluster, which Remora only observes.", advice.Manage.Now())
 	case p.Mode == topology.Open:

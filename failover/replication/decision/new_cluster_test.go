@@ -89,3 +89,15 @@ func TestAReplicaWithoutAccountsGetsTheCommandForANewServer(t *testing.T) {
 		}
 	}
 }
+
+func TestWritesToAWritableReplicaAreNotCalledImpossible(t *testing.T) {
+	b := scene.Three().Change("b", func(st *topology.State) { st.ReadOnly = false })
+	b.Case.Observed = true
+	for n := range b.Case.Snapshot.Proxies {
+		b.Case.Snapshot.Proxies[n].Writer, b.Case.Snapshot.Proxies[n].LedgerEpoch = scene.At("b"), b.Case.Snapshot.Route.Epoch
+	}
+	w := explain.Examine(b.Assessed()).Writes
+	if w.Possible != model.WritesUnknown || !strings.Contains(w.Cause, "b:3306, which is writable but is not the primary") {
+		t.Errorf("%+v", w)
+	}
+}

@@ -109,19 +109,17 @@ func firstServerChanges(c *assess.Cluster) (list []model.ManageChange) {
 		steps = append(slices.DeleteFunc(steps, func(s model.Step) bool { return s.Kind == model.SetSemiSync }), all...)
 	}
 	for _, step := range steps {
-		switch {
-		case step.Kind == model.Repoint && repair.CanRepairChannelTimes(active, active.Server(step.Target)): // see below
-		case step.Kind == model.SetSemiSync && step.Target != c.PrimaryAddr && c.Policy.Durability == policy.SemiSync:
-			list = append(list, model.ManageChange{Node: string(step.Target), Description: "set semi-sync for the role of a replica"})
-		default:
-			list = append(list, model.ManageChange{Node: string(step.Target),
-				Description: step.String() + phrase.When(step.Reason != "", ", because %s", step.Reason)})
+		if step.Kind == model.Repoint && repair.CanRepairChannelTimes(active, active.Server(step.Target)) {
+			continue // see below
 		}
+		needsReason := step.Reason != "" && (step.Kind != model.SetSemiSync || step.Target == c.PrimaryAddr)
+		list = append(list, model.ManageChange{Node: string(step.Target),
+			Description: step.String() + phrase.When(needsReason, ", because %s", step.Reason)})
 	}
 	for _, r := range active.DirectReplicas {
 		if repair.CanRepairChannelTimes(active, r) {
 			list = append(list, model.ManageChange{Node: string(r.Addr), Description: fmt.Sprintf("reconnect to the primary with "+
-				"a heartbeat period of %s, and retry a lost connection every second", c.Policy.Detection.HeartbeatPeriod)})
+				"a heartbeat period of %s, and retry a lost connection every second for a day", c.Policy.Detection.HeartbeatPeriod)})
 		}
 	}
 	if c.KeepsSettings && c.Policy.Durability == policy.SemiSync {
