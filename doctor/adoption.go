@@ -18,6 +18,12 @@ type Consent struct {
 	IsDryRun bool
 }
 
+// willCorrect reports whether the correction of a finding is still to come. The variables of a
+// server are set only when the cluster is managed.
+func (c Consent) willCorrect(x *diagnostics.Finding) bool {
+	return c.Corrects && (c.IsDryRun || (x.Fix != nil && x.Fix.Server != ""))
+}
+
 // Adopt divides the problems of an observed cluster by who corrects them, and returns the errors
 // that prevent its management.
 func Adopt(f *Facts, consent Consent) (a diagnostics.Adoption, refusals []model.Refusal) {
@@ -41,8 +47,7 @@ func Adopt(f *Facts, consent Consent) (a diagnostics.Adoption, refusals []model.
 		if isCorrectable && len(x.Advice.Options) > 0 && !isRepeatedAtStart(&x) {
 			a.Remaining = append(a.Remaining, onlyOptions(x, x.Advice.Options...))
 		}
-		isStillToCome := consent.IsDryRun || (x.Fix != nil && x.Fix.Server != "")
-		if x.Severity == diagnostics.Error && (!isCorrectable || !consent.Corrects || !isStillToCome) {
+		if x.Severity == diagnostics.Error && (!isCorrectable || !consent.willCorrect(&x)) {
 			refusals = append(refusals, refuseToManage(&x, isCorrectable && !consent.Corrects))
 		}
 	}

@@ -30,10 +30,10 @@ func (d *Direct) RunAsAdmin(ctx context.Context, cluster, user, password string,
 			continue
 		}
 		s, err := dialAdmin(ctx, topology.Addr(step.Target), &login)
-		defer s.Close()
 		if err != nil {
 			return fmt.Errorf("log in to %s as %s: %w\nnothing was changed; check --user and the password", step.Target, user, err)
 		}
+		defer s.Close()
 		sessions[step.Target] = s
 	}
 	for _, step := range steps {
@@ -54,7 +54,11 @@ func dialAdmin(ctx context.Context, a topology.Addr, login *session.Config) (*se
 	if err != nil {
 		return nil, err
 	}
-	return s, s.Exec(ctx, "SET SESSION lock_wait_timeout = 10")
+	if err := s.Exec(ctx, "SET SESSION lock_wait_timeout = 10"); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // runWhole cannot be interrupted. After an error it still restores super_read_only, if it has

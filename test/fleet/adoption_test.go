@@ -17,7 +17,7 @@ func withPackageDefaults(ctx context.Context, db *lab.Topology) error {
 	for n, s := range db.Servers {
 		statements := []string{"STOP SLAVE", "CHANGE MASTER TO MASTER_CONNECT_RETRY=60, MASTER_HEARTBEAT_PERIOD=2", "START SLAVE"}
 		if s.Flavor() == lab.MySQL {
-			s.SetArgs("--read-only=OFF", "--super-read-only=OFF")
+			s.SetArgs("--read-only=OFF", "--super-read-only=OFF", lab.LoadsPersisted)
 			if err := s.Restart(ctx); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -198,8 +199,14 @@ func (s *Server) args(l *Lab, data string) []string {
 	if l.account == nil {
 		args = append(args, "--user=root") // what it would refuse without being told; others' it ignores
 	}
+	if slices.Contains(s.opts.ExtraArgs, LoadsPersisted) {
+		args[0] = "--defaults-file=/dev/null" // --no-defaults also ignores what SET PERSIST has saved
+	}
 	return append(args, s.opts.ExtraArgs...)
 }
+
+// LoadsPersisted is the argument that makes a MySQL server start with its persisted variables.
+const LoadsPersisted = "--persisted-globals-load=ON"
 
 // Flavor returns the database product of the server.
 func (s *Server) Flavor() Flavor { return s.engine.flavor() }

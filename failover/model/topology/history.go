@@ -20,6 +20,10 @@ type History struct {
 	changes []gtid.Set
 	// lostBeforeReset is Lost without what has disappeared since the binary logs were reset.
 	lostBeforeReset gtid.Set
+	// lostInRestore is what a MySQL server has lost with its server_uuid. unusedAt is its last reading
+	// that was neither writable nor receiving.
+	lostInRestore gtid.Set
+	unusedAt      time.Time
 	// resumed is when a server with a LostTail first executed transactions again; zero if it has not.
 	resumed time.Time
 	// hostSeen is the time until which the host has run without a break since the last reading.
@@ -84,7 +88,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 		return h.last
 	case h.last != nil && at.Equal(h.at):
 		return h.last
-	case h.last == nil || !h.last.SameServer(st):
+	case h.last == nil || (!h.last.SameServer(st) && !st.isCopyOf(h.last)):
 		*h = History{last: st, at: at, began: at, hostSeen: at}
 		return st
 	}
@@ -96,7 +100,7 @@ func (h *History) Note(st *State, at time.Time) *State {
 	complete := *st
 	complete.ObservedUptime = Duration(at.Sub(h.began))
 	if h.last.IsReplica() == st.IsReplica() { // a promotion discards the rest of the relay log on purpose
-		complete.Lost = st.Lost.Union(h.lost(st))
+		complete.Lost = h.settleRestore(st, st.Lost.Union(h.lost(st)), at)
 	}
 	if !complete.Lost.Empty() && h.last.Lost.Contains(complete.Lost) {
 		complete.LostFor = h.last.LostFor + Duration(at.Sub(h.at))
@@ -195,6 +199,20 @@ func (h *History) lost(s *State) (lost gtid.Set) {
 	// Without a source it cannot get them back. If it has their GTIDs again, a privileged session has
 	// written other transactions.
 	return lost.Union(before.Lost)
+}
+
+// settleRestore removes the loss of a restore when the leader has had time to record it. A server
+// with a new server_uuid never uses those GTIDs again, so it would lack them for ever.
+func (h *History) settleRestore(s *State, lost gtid.Set, at time.Time) gtid.Set {
+	switch {
+	case !h.last.SameServer(s):
+		h.lostInRestore, h.unusedAt = lost, at
+	case !s.Writable() && !s.receives():
+		h.unusedAt = at
+	case !h.lostInRestore.Empty() && at.Sub(h.unusedAt) > lostTailKeptFor:
+		lost, h.lostInRestore = lost.Subtract(h.lostInRestore), gtid.Set{}
+	}
+	return lost
 }
 
 // isRestoredSince reports whether a MariaDB server has started from a backup, which has no binary
@@ -301,6 +319,12 @@ func (h *History) Last() (*State, time.Time) { return h.last, h.at }
 // server.
 func (s *State) SameServer(o *State) bool {
 	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID
+}
+
+// isCopyOf reports whether a MySQL server was restored from a backup. It then has a new server_uuid,
+// but takes the place of the earlier server, and lacks what that one had received since the backup.
+func (s *State) isCopyOf(before *State) bool {
+	return s.Flavor == before.Flavor && s.ServerID == before.ServerID && !s.Executed.Intersect(before.Executed).Empty()
 }
 
 // ReceivedEarlier returns the transactions that the server had received some readings ago. Its

@@ -293,3 +293,29 @@ func TestARestoreSetsGTIDsAndASessionReusesThem(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLossOfARestoreLastsUntilTheServerHasBeenInUse(t *testing.T) {
+	const old, restored = "3e11fa47-71ca-11e1-9e33-c80aa9429562", "4e11fa47-71ca-11e1-9e33-c80aa9429562"
+	var h History
+	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	for _, step := range []struct {
+		uuid, executed string
+		isReadOnly     bool
+		after          time.Duration
+		lost           string
+	}{
+		{old, old + ":1-9", false, 0, ""},
+		{restored, old + ":1-5", true, time.Hour, old + ":6-9"},
+		{restored, old + ":1-5", true, time.Hour, old + ":6-9"},
+		{restored, old + ":1-5," + restored + ":1", false, time.Second, old + ":6-9"},
+		{restored, old + ":1-5," + restored + ":1", false, time.Minute, ""},
+		{restored, old + ":1-5," + restored + ":1", false, time.Second, ""},
+	} {
+		at = at.Add(step.after)
+		st := h.Note(&State{ServerID: 1, ServerUUID: step.uuid, Boot: step.uuid[:8], ReadOnly: step.isReadOnly,
+			Executed: gtid.MustParse(step.executed)}, at)
+		if st.Lost.String() != step.lost {
+			t.Errorf("%+v: it has lost %q", step, st.Lost)
+		}
+	}
+}

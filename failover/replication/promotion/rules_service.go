@@ -102,7 +102,7 @@ var serviceRules = []rule{
 			if why := x.WhyNeverAlone(); why != nil && s.Degrades() {
 				behind = append(behind, why.String())
 			}
-			return reason.If(have < want, 
+			return reason.If(have < want,
 				"as the new primary, %s would have too few semi-sync replicas (%d below it, %d required)%s",
 				x.Addr, have, want, phrase.Colon(strings.Join(behind, "; ")))
 		},
