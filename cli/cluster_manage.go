@@ -114,17 +114,36 @@ func (a *app) adopt(ctx context.Context, f *fleet, cluster string, o *manageOpti
 		a.showOnStderr(func(p *page) { viewFailedFixes(p, before.Results) })
 		return fmt.Errorf("%w\nthe corrections that were made stay", err)
 	}
-	after, err := a.applyFixes(ctx, f, cluster, xslices.Filter(reply.Adoption.Fixes, func(fix diagnostics.Fix) bool {
+	after, err := a.applyPatiently(ctx, f, cluster, xslices.Filter(reply.Adoption.Fixes, func(fix diagnostics.Fix) bool {
 		return !ofProxy(fix) && slices.ContainsFunc(shown.Adoption.Fixes, fix.Same)
 	}))
 	reply.Adoption = shown.Adoption
-	results := slices.Concat(before.Results, after.Results)
+	results := slices.Concat(before.Results, after)
 	hasFailed := slices.ContainsFunc(results, func(x api.FixResult) bool { return x.Error != "" })
 	return errors.Join(err, a.give(manageOutput{reply, results}, func(p *page) {
 		p.say(0, good, "Remora manages cluster %s.", cluster)
 		viewFailedFixes(p, results)
 		viewRemaining(p, shown.Adoption.Remaining, "They take effect at the next restart; drain a server before that.")
 	}), exitIf(hasFailed, exitUnhealthy))
+}
+
+// applyPatiently repeats the fixes that fail, for effectTime. Remora begins to manage with repairs
+// of its own, which stop replication for a moment.
+func (a *app) applyPatiently(ctx context.Context, f *fleet, cluster string, fixes []diagnostics.Fix) ([]api.FixResult, error) {
+	var done []api.FixResult
+	for began := time.Now(); ; {
+		reply, err := a.applyFixes(ctx, f, cluster, fixes)
+		fixes = nil
+		for _, x := range reply.Results {
+			if x.Error != "" {
+				fixes = append(fixes, x.Fix)
+			}
+		}
+		if err != nil || len(fixes) == 0 || time.Since(began) > effectTime || !pause(ctx, time.Second) {
+			return append(done, reply.Results...), err
+		}
+		done = append(done, xslices.Filter(reply.Results, func(x api.FixResult) bool { return x.Error == "" })...)
+	}
 }
 
 // effectTime is how long the sidecars may need to see what an admin has changed.

@@ -194,8 +194,9 @@ func TestTheDoctorCountsEachProblemOnce(t *testing.T) {
 
 func TestTheDoctorNamesPausedClusters(t *testing.T) {
 	s := allHealthy()
-	s.report.Paused = []string{"analytics"}
-	open(t, serve(t, s), "/ui/doctor", desktop).sees("1 cluster is paused. Automatic failover is off there.")
+	s.report.Paused, s.report.Findings = []string{"analytics"}, s.report.Findings[:0]
+	s.report.Verdict = s.report.Judge()
+	open(t, serve(t, s), "/ui/doctor", desktop).sees("Remora will not fail over these paused clusters: analytics.")
 }
 
 func TestTheLastReadingOfAServerBecomesOlder(t *testing.T) {

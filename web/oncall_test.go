@@ -66,7 +66,7 @@ func (s *site) dailyCommands(t *testing.T) {
 	p.confirm(replica.Addr + " is in service again")
 
 	p.click("Audit log")
-	for _, title := range []string{"Stopped replication on ", "Started replication on ", "Moved ", "The drain of "} {
+	for _, title := range []string{"Stopped replication on ", "Started replication on ", "Moved ", "Started the drain of "} {
 		p.fill("input[type=search]", title+replica.Addr)
 		p.within("table.audit", title+replica.Addr)
 	}
