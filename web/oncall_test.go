@@ -107,7 +107,7 @@ func (s *site) changedPlan(t *testing.T) {
 	}
 
 	p.promote()
-	p.sees(chosen.Addr + " is the new primary")
+	p.sees(chosen.Addr + " became the primary")
 }
 
 func (s *site) oneBanner(t *testing.T) {

@@ -54,7 +54,7 @@ func TestRareActions(t *testing.T) {
 	p.click("Fail over to")
 	p.shoot("failover")
 	p.promote()
-	p.sees("is the new primary", "Paused by")
+	p.sees("became the primary", "Paused by")
 	p.shoot("paused-with-loss")
 	p.click("main")
 	p.click("Forget " + primary.Addr)
@@ -134,7 +134,7 @@ func TestAThrottledSwitchoverInTheBrowser(t *testing.T) {
 	p.click(other.Addr) // its label; the choice is locked
 	p.within("dialog .main", slow.Addr)
 	p.shoot("throttled")
-	p.sees(slow.Addr + " is the new primary")
+	p.sees(slow.Addr + " became the primary")
 }
 
 // startSiteWithTriggers starts a fleet in which a trigger can slow down a replica.

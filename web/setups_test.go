@@ -34,7 +34,7 @@ func TestAgentsBehindAReverseProxy(t *testing.T) {
 	_, replica, _ := s.servers(t)
 	p.onServer(replica.Addr, "Promote")
 	p.promote()
-	p.sees(replica.Addr+" is the new primary", "web UI (user ana)")
+	p.sees(replica.Addr+" became the primary", "web UI (user ana)")
 
 	p = visit(t, s.reverseProxy(t, node, "ben")+clusterPage, laptop)
 	p.sees("Where writes go", "ben")
@@ -101,7 +101,7 @@ func TestAStandbyInTheBrowser(t *testing.T) {
 		lab.Must(t, upstream.Primary().Exec(t.Context(), "INSERT INTO lab.writes VALUES (901, 1)"))
 		p.click("Revert the transactions of this site")
 		p.confirm("Reverted the transactions")
-		p.sees("An automatic failover is possible")
+		p.within(".findings", "None.")
 	}
 	lab.Must(t, upstream.Primary().Kill())
 	p.click("Make this site active")

@@ -321,8 +321,8 @@ func (s *State) SameServer(o *State) bool {
 	return s.Flavor == o.Flavor && s.ServerUUID == o.ServerUUID && s.ServerID == o.ServerID
 }
 
-// isCopyOf reports whether a MySQL server was restored from a backup. It then has a new server_uuid,
-// but takes the place of the earlier server, and lacks what that one had received since the backup.
+// isCopyOf reports whether a MySQL server was restored from a backup. It then has a new
+// server_uuid, but takes the place of the earlier server, and lacks its newest transactions.
 func (s *State) isCopyOf(before *State) bool {
 	return s.Flavor == before.Flavor && s.ServerID == before.ServerID && !s.Executed.Intersect(before.Executed).Empty()
 }
