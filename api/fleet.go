@@ -71,6 +71,7 @@ type ClusterRow struct {
 
 // ShortReadiness is a [model.Readiness] without details.
 type ShortReadiness struct {
+	// Level indicates whether a failover would work, and whether it can lose transactions.
 	Level model.ReadinessLevel `json:"level"`
 	// Message is the level with its reason.
 	Message string `json:"message"`

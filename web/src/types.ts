@@ -6720,6 +6720,7 @@ export interface components {
         };
         /** @description ShortReadiness is a model.Readiness without details. */
         ShortReadiness: {
+            /** @description Level indicates whether a failover would work, and whether it can lose transactions. */
             level: string;
             /** @description Message is the level with its reason. */
             message: string;
