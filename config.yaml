@@ -30,7 +30,7 @@ nodes: # Required
 
 # A node with an empty data_dir joins the fleet of the members whose APIs have these addresses. Then
 # `nodes` needs only this node. Without addresses, the nodes in `nodes` start a new fleet. See
-# docs/operate/configure.md.
+# docs/operate/sidecars.md.
 join: []
 
 # A `voter` monitors the servers and can become the leader. An `agent` only manages its ProxySQL.
@@ -454,7 +454,7 @@ policy:
   # keys.
   servers: []
   # Each of these SELECT statements reads one property from each server. See
-  # docs/operate/servers.md#move-a-replica.
+  # docs/operate/configure.md#tags-and-promotion-rules.
   queries:
     # This query returns the data center.
     data_center: ""

@@ -148,7 +148,7 @@ func viewError(p *page, err error) {
 // says what was refused, and then repeats a reason.
 func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
 	main := decision.MainReason(reasons)
-	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(" + main.Rule + ")", dim})
+	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(remora explain " + main.Rule + ")", dim})
 	viewRemedy(p, 2, main.Remedy, main.Command)
 	viewReasons(p, xslices.Filter(reasons, func(r model.Refusal) bool { return r.Message != main.Message }))
 	viewForce(p, 2, reasons)

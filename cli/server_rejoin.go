@@ -19,8 +19,7 @@ does not have, choose one of these options:
 
 --discard uses the row images in the server's binary log to revert these transactions, and
 then deletes the server's binary logs. Remora cannot revert DDL, or changes that were logged
-without full row images. It also cannot revert a change if the table has triggers or if the row
-was changed again later.
+without full row images. It also cannot revert a change if the row was changed again later.
 
 --clone replaces all data on the server with a copy from another server. It uses
 clone.command if the policy sets it, and MySQL's CLONE otherwise.

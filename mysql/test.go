@@ -225,7 +225,7 @@ func (a *actor) replicationLogIn(ctx context.Context) (refused, untested string,
 		return phrase.When(!isComplete, "the account lacks the privilege REPLICATION SLAVE"), "", false
 	}
 	switch n := client.ErrorNumber(err); {
-	case n == client.AccessDenied || n == client.AccessDeniedNoPassword:
+	case n == client.AccessDenied || n == client.AccessDeniedNoPassword || n == client.PluginNotLoaded:
 		if a.admits(ctx, &cfg) {
 			return err.Error(), "", true
 		}

@@ -52,6 +52,7 @@ type Admin struct {
 	recent      [manyChanges]time.Time // times of the last writes of routes, the newest at the end
 	version     string
 	tables      map[string]bool // the tables of this ProxySQL
+	ownWeights  map[place]int   // see [restoreWeight]
 	unrestored  []statement     // see restoreMonitored
 	cluster     clustering
 	experience  experience
@@ -171,6 +172,9 @@ func (a *Admin) introduce(ctx context.Context) error {
 		a.ruleChecked = time.Time{}
 	}
 	a.restoreMonitored(ctx)
+	if err := a.readOwnWeights(ctx); err != nil {
+		return err
+	}
 	return a.readClustering(ctx)
 }
 

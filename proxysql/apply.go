@@ -130,6 +130,7 @@ func (a *Admin) settle(ctx context.Context, tasks []*task) {
 	for _, t := range settled {
 		t.state.applied, t.state.ticket, t.settled = t.route.Epoch, "", true
 		t.state.isWriterIdle, t.state.attached = false, nil
+		a.forgetOwnWeights(ctx, t)
 		if t.route.Mode == topology.Paused {
 			t.state.isWriterIdle, t.state.attached = a.awaitIdleWriter(ctx, t.hg, t.route.IdleWait.D())
 		}
@@ -221,7 +222,7 @@ func (a *Admin) resolveConflicts(ctx context.Context, tasks []*task) error {
 }
 
 func (a *Admin) plan(s *state, route topology.Route, hg Hostgroups) plan {
-	return makePlan(s, route, hg, a.tables["mysql_hostgroup_attributes"])
+	return makePlan(s, a.withOwnWeights(route, hg), hg, a.tables["mysql_hostgroup_attributes"])
 }
 
 // remains describes what a plan would still have to do.

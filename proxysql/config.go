@@ -54,6 +54,8 @@ var (
 	// ErrBusy comes with ErrUnreachable if the caller's context ended while ProxySQL was answering
 	// other requests of this Admin. It comes alone if [Admin.Status] was postponed.
 	ErrBusy = errors.New("the admin interface is busy with other requests of this sidecar")
+	// ErrOnlyOutdated means that a Save has failed, and that the disk has only fenced writers.
+	ErrOnlyOutdated = errors.New("the copy on disk has no writer")
 	// ErrNotReadBack: ProxySQL accepted all statements, but runtime does not show the wanted state.
 	ErrNotReadBack = errors.New("the change did not take effect")
 	// ErrRefused: the admin interface answered a statement with an error.

@@ -3,6 +3,7 @@ package proxysql
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -139,6 +140,22 @@ func TestTheDiskIsFencedToo(t *testing.T) {
 		b.apply(t, heavier)
 		must(t, b.admin.Save(within(t), tens))
 		wantText(t, "a changed weight", table(t, b.Proxy, "SELECT hostname FROM disk.mysql_servers WHERE weight=8"), "db2")
+	})
+}
+
+// A missing table stands for a full disk. Only a disk that is shown to have no writer is harmless.
+func TestAFailedSaveSaysWhetherTheDiskHasAWriter(t *testing.T) {
+	onProxies(t, func(t *testing.T, b *bench) {
+		b.apply(t, route(5, "db1:3306", topology.Open))
+		sqlExec(t, b.Proxy, "ALTER TABLE disk."+attributesTable+" RENAME TO away")
+		defer sqlExec(t, b.Proxy, "ALTER TABLE disk.away RENAME TO "+attributesTable)
+		if err := b.admin.Save(within(t), tens); !errors.Is(err, ErrOnlyOutdated) {
+			t.Errorf("without a writer on the disk: %v", err)
+		}
+		sqlExec(t, b.Proxy, "INSERT INTO disk.mysql_servers (hostgroup_id, hostname, port) VALUES (10, 'old', 3306)")
+		if err := b.admin.Save(within(t), tens); err == nil || errors.Is(err, ErrOnlyOutdated) {
+			t.Errorf("with a writer on the disk: %v", err)
+		}
 	})
 }
 

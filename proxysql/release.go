@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -126,6 +127,7 @@ func (a *Admin) Release(ctx context.Context, route topology.Route, hg Hostgroups
 	}
 	a.tables["remora_epoch"], a.checked, a.ruleChecked = states[0].hasTable && !isLast, time.Time{}, time.Time{}
 	delete(a.setUpWriters, hg.Writer)
+	maps.DeleteFunc(a.ownWeights, func(at place, _ int) bool { return at.Hostgroup == hg.Reader })
 	if states, err = a.read(ctx, reading{of: []subject{of}}); err != nil {
 		return p.changes, err
 	}
@@ -145,9 +147,6 @@ func (s *state) sendsWritesOnlyTo(wanted []topology.Addr, hg Hostgroups) bool {
 // addRows plans the changes of mysql_servers. Servers that get no reads keep their status, because
 // they may be dead or have wrong data.
 func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
-	where := func(r row) string {
-		return fmt.Sprintf("WHERE hostgroup_id = %d AND hostname = %s AND port = %d", r.Hostgroup, literal(r.Host), r.Port)
-	}
 	writers := map[topology.Addr]row{}
 	for _, r := range s.memory {
 		switch isPrimary := r.addr() == route.Writer; {
@@ -155,9 +154,9 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 			writers[r.addr()] = r
 		case isPrimary && r.Hostgroup != hg.Writer && r.Status != online:
 			p.add(fmt.Sprintf("remove %s from hostgroup %d, because the primary gets no reads; its weight there was %d",
-				r.addr(), r.Hostgroup, r.Weight), "DELETE FROM main.mysql_servers "+where(r))
+				r.addr(), r.Hostgroup, r.Weight), "DELETE FROM main.mysql_servers "+r.where())
 		case r.Hostgroup == hg.Writer:
-			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+where(r))
+			p.add(fmt.Sprintf("remove %s from hostgroup %d", r.addr(), r.Hostgroup), "DELETE FROM main.mysql_servers "+r.where())
 		case r.Status != online:
 			p.add(fmt.Sprintf("leave %s as %s in hostgroup %d, because Remora does not route reads to this server; if "+
 				"you still use it, set it ONLINE manually when it is healthy",
@@ -172,7 +171,7 @@ func (p *releasePlan) addRows(s *state, route topology.Route, hg Hostgroups) {
 				writer.values()))
 		}
 		p.add(fmt.Sprintf("set %s ONLINE in hostgroup %d, at runtime and on disk", a, hg.Writer),
-			fmt.Sprintf("UPDATE main.mysql_servers SET status = '%s' %s", online, where(writer)))
+			fmt.Sprintf("UPDATE main.mysql_servers SET status = '%s' %s", online, writer.where()))
 	}
 	p.loads = append(p.loads, loadServers)
 }

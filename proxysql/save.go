@@ -32,6 +32,10 @@ func (a *Admin) Save(ctx context.Context, hg Hostgroups) error {
 func (a *Admin) save(ctx context.Context, tasks []*task) {
 	subjects := xslices.Map(tasks, func(t *task) subject { return t.subject })
 	if err := a.saveAll(ctx, subjects); err != nil {
+		rows, unread := a.query(ctx, 1, statement{"read the writers on disk", "SELECT 1 " + writersOnDisk(subjects)})
+		if unread == nil && len(rows) == 0 {
+			err = fmt.Errorf("%w; %w", err, ErrOnlyOutdated)
+		}
 		a.fail(tasks, err)
 		return
 	}
@@ -62,6 +66,11 @@ func fencedRows(of []subject) string {
 		strings.Replace(columns, "status", status, 1), groupsOf(of))
 }
 
+// writersOnDisk selects the rows that would get writes after a restart.
+func writersOnDisk(of []subject) string {
+	return fmt.Sprintf("FROM disk.mysql_servers WHERE hostgroup_id IN (%s) AND upper(status) <> '%s'", writersOf(of), offlineHard)
+}
+
 const attributesTable = "mysql_hostgroup_attributes"
 
 // takingOver returns the subjects that allow Remora to remove conflicts.
@@ -73,8 +82,7 @@ func takingOver(of []subject) []subject {
 func (a *Admin) unsaved(ctx context.Context, of []subject) (int, error) {
 	parts := []string{
 		fmt.Sprintf("SELECT COUNT(*) AS n FROM (%s EXCEPT SELECT %s FROM disk.mysql_servers)", fencedRows(of), columns),
-		fmt.Sprintf("SELECT COUNT(*) FROM disk.mysql_servers WHERE hostgroup_id IN (%s) AND upper(status) <> '%s'",
-			writersOf(of), offlineHard),
+		"SELECT COUNT(*) " + writersOnDisk(of),
 	}
 	if a.tables[attributesTable] {
 		parts = append(parts,

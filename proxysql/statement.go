@@ -173,3 +173,8 @@ func fence(writers string, hard bool) statement {
 	return statement{"fence the writer",
 		fmt.Sprintf("UPDATE mysql_servers SET status = %s WHERE hostgroup_id IN (%s)", set, writers)}
 }
+
+// where is the clause that selects only this row.
+func (r row) where() string {
+	return fmt.Sprintf("WHERE hostgroup_id = %d AND hostname = %s AND port = %d", r.Hostgroup, literal(r.Host), r.Port)
+}

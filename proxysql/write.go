@@ -98,6 +98,7 @@ func (a *Admin) write(ctx context.Context, tasks []*task) {
 		copy(a.recent[:], a.recent[1:])
 		a.recent[manyChanges-1] = time.Now()
 		now = append(now, t)
+		a.saveOwnWeights(ctx, t)
 		parts = append(parts, part{guard{t.subject, t.route.Epoch, ticket}, t.state, t.plan})
 	}
 	a.saveUndo(ctx, parts)

@@ -281,7 +281,7 @@ tests:
   - name: a finding that is more than advice
     interval: 1m
     input_series:
-      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4", subject="db2:3306"}', values: 1x20}
+      - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4", subject="db2:3306", title="db2:3306 is down"}', values: 1x20}
       - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="ReplicaDead", priority="4", subject="db3:3306", maintenance="downtime"}', values: 1x20}
       - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="SidecarSilent", priority="4", subject="n3", maintenance="drain"}', values: 1x20}
       - {series: 'remora_cluster_findings{job="remora", instance="n1", cluster="main", code="RingOfPrimaries", priority="5"}', values: 1x20}
@@ -290,9 +290,9 @@ tests:
       - eval_time: 11m
         alertname: RemoraFinding
         exp_alerts:
-          - exp_labels: {severity: warning, job: remora, cluster: main, code: ReplicaDead, subject: "db2:3306"}
+          - exp_labels: {severity: warning, job: remora, cluster: main, code: ReplicaDead, subject: "db2:3306", title: "db2:3306 is down"}
             exp_annotations:
-              summary: "ReplicaDead in main: db2:3306"
+              summary: "main: db2:3306 is down"
               description: "`remora explain ReplicaDead` says what it means and what to do."
               runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 

@@ -56,6 +56,9 @@ func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	return s
 }
 
+// HaveGrown reports whether some of the transactions came after others had been saved.
+func (s Savings) HaveGrown() bool { return len(s.files) > 1 || (s.HasFiles() && !s.Untried.Empty()) }
+
 // savedBetween returns the transactions of a server that were completely saved between two
 // times. Remora saves only what a primary in service lacks.
 func (c *Cluster) savedBetween(a topology.Addr, since, until time.Time) gtid.Set {

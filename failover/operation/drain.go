@@ -85,6 +85,10 @@ func (t *decider) draining() Action {
 	if t.op.Kind == model.DrainServer {
 		return t.finishDrain()
 	}
+	if groups := t.otherHostgroups(); len(groups) > 0 && !t.mayEndWork() {
+		return t.await("set the server OFFLINE_SOFT there, or repeat the command with --end-reads-after",
+			fmt.Sprintf("%s to leave %s", a, strings.Join(groups, " and ")))
+	}
 	t.task.BootID = cmp.Or(t.server.BootID(), t.server.Record.BootID)
 	action := t.enter(model.PhaseCommand)
 	action.Activity, action.Restart = fmt.Sprintf("running the command %q for %s", t.op.Command, a), a
@@ -145,9 +149,8 @@ func (t *decider) awaitWork() *Action {
 	return &a
 }
 
-// noteOtherUsers names the ways to the server that Remora does not close.
-func (t *decider) noteOtherUsers() {
-	var ways []string
+// otherHostgroups describes the hostgroups that use the server, and that Remora does not manage.
+func (t *decider) otherHostgroups() (ways []string) {
 	nodes := map[int][]string{}
 	for _, p := range t.Snapshot.Proxies {
 		for _, group := range p.SharedServers[t.server.Addr] {
@@ -157,8 +160,14 @@ func (t *decider) noteOtherUsers() {
 	for _, group := range slices.Sorted(maps.Keys(nodes)) {
 		ways = append(ways, "hostgroup "+strconv.Itoa(group)+" of ProxySQL on "+phrase.Clip(phrase.List(nodes[group]), 100))
 	}
+	return ways
+}
+
+// noteOtherUsers names the ways to the server that Remora does not close.
+func (t *decider) noteOtherUsers() {
+	ways := t.otherHostgroups()
 	switch found, _ := t.recentPreflight(); {
-	case !t.server.Fresh():
+	case t.server.IsShownDown():
 	case found == nil || !found.HasReadClients:
 		ways = append(ways, "its sessions, which Remora could not read")
 	case len(found.Clients) > 0:
@@ -183,5 +192,5 @@ func adviseStop(op *model.Operation) string {
 	if ways, isUsed := xslices.Find(op.Warnings, func(w string) bool { return strings.HasPrefix(w, stillUsed) }); isUsed {
 		return ways + " These clients get errors if you stop the server, so move them first. " + undrain
 	}
-	return "you can stop the server, unless a client connects to it directly; none has a session now. " + undrain
+	return "you can stop the server, unless a client connects to it directly; Remora saw none at work. " + undrain
 }

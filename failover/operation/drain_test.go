@@ -104,3 +104,19 @@ func TestACommandThatRestartsNothingIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestARollingRestartWaitsForAnotherHostgroup(t *testing.T) {
+	x := healthy()
+	x.Snapshot.Proxies[0].Unused = []topology.Addr{"b:3306"}
+	x.Downtime = []model.Downtime{{Server: "b:3306", Operation: "main-op1"}}
+	op := model.Operation{ID: "main-op1", Cluster: "main", State: model.OperationRunning, StartedAt: noon,
+		Order: model.Order{Kind: model.RollingRestart, Command: "restart", Timeout: policy.Duration(time.Hour)},
+		Tasks: []model.Task{{Server: "b:3306", Phase: model.PhaseDraining, Since: noon}}}
+	x.Operations = model.Operations{op}
+	for _, groups := range [][]int{{77}, nil} {
+		x.Snapshot.Proxies[0].SharedServers = map[topology.Addr][]int{"b:3306": groups}
+		if a := operation.Next(assess.Of(x), op, noon); (a.Restart == "") != (groups != nil) {
+			t.Errorf("with the other hostgroups %v: %s", groups, a.Activity)
+		}
+	}
+}

@@ -18,7 +18,8 @@ func isReturning(op *model.Operation) bool {
 // beginReturn returns nil if the operation needs no further switchover.
 func (t *decider) beginReturn() *Action {
 	s := t.PreferredToPrimary()
-	if t.op.Kind != model.RollingRestart || t.op.To != "" || s == nil {
+	mayMeetOldLeader := t.LacksLonePrimary // which would restart that server again
+	if t.op.Kind != model.RollingRestart || t.op.To != "" || s == nil || mayMeetOldLeader {
 		return nil
 	}
 	n := slices.IndexFunc(t.op.Tasks, func(x model.Task) bool { return x.Server == s.Addr })

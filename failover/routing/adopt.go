@@ -126,10 +126,10 @@ func refuseReadOnly(c *assess.Cluster) *model.Refusal {
 	action := advice.Read.Now().Seeing(rivalsPage)
 	if down, ok := xslices.Find(possiblePrimaries(c), func(s *assess.Server) bool { return !s.Fresh() }); ok {
 		r.Remedy = fmt.Sprintf("start %s, which is unreachable and may be the primary. If you cannot, promote a replica manually "+
-			"as described in docs/on-call/emergency.md. If it is not a server of this cluster, add a rule with `ignore: true` to "+
+			"as described in docs/on-call/by-hand.md. If it is not a server of this cluster, add a rule with `ignore: true` to "+
 			"policy.servers", down.Addr)
 		const mayBePrimary = "it may be the primary. If you cannot, promote a replica manually as described in " +
-			"docs/on-call/emergency.md. If it is not a server of this cluster, add a rule with `ignore: true` to policy.servers"
+			"docs/on-call/by-hand.md. If it is not a server of this cluster, add a rule with `ignore: true` to policy.servers"
 		r.Action = new(advice.StartServer.On(down.Addr).Saying(mayBePrimary))
 		if down.Reach == topology.Stuck || down.AcceptsLogins() { // it runs
 			r.Remedy = fmt.Sprintf("find out why Remora cannot read %s", down.Addr)
@@ -210,7 +210,7 @@ func adviseReadOnlyPrimary(c *assess.Cluster, top *assess.Server) (remedy string
 		if hasLostFor(top, s) {
 			return fmt.Sprintf("do not make %s writable, because it lacks transactions that its replica %s has. "+
 					"The most recent writes may be lost, or may exist only in the tables of %s, so keep a copy of its data. "+
-					"Promote the most advanced replica manually as described in docs/on-call/emergency.md", top.Addr, s.Addr, top.Addr),
+					"Promote the most advanced replica manually as described in docs/on-call/by-hand.md", top.Addr, s.Addr, top.Addr),
 				advice.PromoteByHand.On(top.Addr)
 		}
 		errant = append(errant, s.Addr)

@@ -114,7 +114,7 @@ func (h *Handler) answer(r *http.Request) (any, error) {
 	case isRefused:
 		return nil, fmt.Errorf("Remora does not support %s: %s", c.name, why) //nolint:staticcheck // a name
 	case !isKnown:
-		return nil, fmt.Errorf("unknown API route %.60s; docs/start/from-orchestrator.md lists the routes", c.name)
+		return nil, fmt.Errorf("unknown API route %.60s; docs/reference/orchestrator.md lists the routes", c.name)
 	case cmd.access == public:
 		return cmd.run(c)
 	case cmd.access == changes:

@@ -57,6 +57,7 @@ const (
 	privilegeMissing       = 1227
 	NotSupported           = 1235
 	ServerReadOnly         = 1290
+	PluginNotLoaded        = 1524 // MySQL 8.4 also answers so to some users that do not exist
 	AccessDeniedNoPassword = 1698
 	PasswordExpired        = 1820
 	PasswordExpiredLogin   = 1862
@@ -186,7 +187,7 @@ func classOfNumber(n int) topology.CauseKind {
 	case TooManyConnections, TooManyUserConnections, userLimitReached:
 		return topology.CauseConnectionLimit
 	case AccessDenied, AccessDeniedNoPassword, AccountLocked, PasswordExpired, PasswordExpiredLogin,
-		TooManyWrongPasswords, hostDenied, hostBlocked:
+		TooManyWrongPasswords, hostDenied, hostBlocked, PluginNotLoaded:
 		return topology.CauseLoginRefused
 	case tlsRequired:
 		return topology.CauseTLS
@@ -198,7 +199,7 @@ func reachOfNumber(n int) topology.Reach {
 	switch n {
 	case TooManyConnections, AccessDenied, AccessDeniedNoPassword, databaseDenied, hostBlocked, hostDenied,
 		TooManyUserConnections, userLimitReached, privilegeMissing, tableDenied, columnDenied, AccountLocked, ShuttingDown,
-		NotReady, PasswordExpired, PasswordExpiredLogin, offlineMode, tlsRequired, TooManyWrongPasswords:
+		NotReady, PasswordExpired, PasswordExpiredLogin, offlineMode, tlsRequired, TooManyWrongPasswords, PluginNotLoaded:
 		return topology.Denied
 	}
 	return topology.InvalidAnswer

@@ -159,7 +159,7 @@ func (s *State) storeOperation(c *Cluster, e entry, op model.Operation) {
 		note(t.Server, "has finished "+string(t.Server), "")
 	}
 	switch action := actionOn(&old, &op); {
-	case e.by != "" && (op.State != old.State || (op.IsCancelling != old.IsCancelling && s.hasFullAudit())):
+	case e.by != "" && s.hasFullAudit() && (op.State != old.State || op.IsCancelling != old.IsCancelling):
 		x := changed(event.OperationChanged, c.Name, op.Server, e.by, "%s %s (operation %s).", action, op.String(), op.ID)
 		x.Title, x.Details = action+" "+op.String(), detailsOf(&op)
 		s.note(e, s.withReason(x, phrase.When(old.State == "", "%s", op.Reason)))

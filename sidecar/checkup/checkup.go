@@ -53,13 +53,14 @@ func New(m *member.Member, tests *preflight.Tests, nodeClient func(name string) 
 		cfg: &m.Settings, ports: &m.Ports, observer: m.Observer, leading: m.Leading,
 		specs: m.Specs, nodes: m.Voters, nodeClient: nodeClient,
 		examineNode: s.ExamineNode, setups: s.examineSetups, Reports: make(chan struct{}, MaxReports),
+		shared: newSharedNodeFacts(),
 	}
 	return s
 }
 
 // Facts returns what the doctor judges about a cluster, or about all if the name is empty.
 func (s *Checkup) Facts(ctx context.Context, cluster string) (*doctor.Facts, error) {
-	return s.Examiner.facts(ctx, cluster)
+	return s.Examiner.facts(ctx, cluster, s.Examiner.askNodes)
 }
 
 // Examine collects facts from all nodes and servers and reports configuration problems. It changes
@@ -96,6 +97,7 @@ type examiner struct {
 	leading     func() *leader.Term                        // returns nil on a follower
 	examineNode func(context.Context) (doctor.Node, error) // examines this node
 	setups      func(context.Context) []doctor.NodeSetup
+	shared      sharedNodeFacts
 	Reports     chan struct{} // has a value for each examination of a user
 }
 
@@ -107,26 +109,25 @@ func WithoutSidecar(cfg *config.Config, specs *ledger.Specs, adapters map[string
 }
 
 // facts asks all nodes and servers in parallel.
-func (e *examiner) facts(ctx context.Context, cluster string) (*doctor.Facts, error) {
-	specs, nodes := e.specs(), e.nodes()
+func (e *examiner) facts(ctx context.Context, cluster string, askNodes func(context.Context) nodeFacts) (*doctor.Facts, error) {
+	specs := e.specs()
 	if !specs.Has(cluster) && cluster != "" {
 		return nil, member.NoClusterError(specs, cluster)
 	}
 	ctx, cancel := context.WithTimeout(ctx, examineAll)
 	defer cancel()
 	leader, _ := e.ports.Consensus.Leader()
-	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Nodes: make([]doctor.Node, len(nodes))}
-	for _, name := range specs.Names() {
-		if cluster == "" || name == cluster {
-			f.Clusters = append(f.Clusters, e.clusterFacts(name))
-		}
+	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Hostgroups: HostgroupsOf(specs)}
+	if cluster == "" {
+		f.Clusters = xslices.Map(specs.Names(), e.clusterFacts)
+	} else {
+		f.Clusters = []doctor.Cluster{e.clusterFacts(cluster)}
 	}
 	var asking sync.WaitGroup
-	f.Hostgroups = HostgroupsOf(specs)
-	asking.Go(func() { f.Setups = e.setups(ctx) })
-	for i, n := range nodes {
-		asking.Go(func() { f.Nodes[i] = e.askNode(ctx, n.Name) })
-	}
+	asking.Go(func() {
+		shared := askNodes(ctx)
+		f.Nodes, f.Setups = shared.nodes, shared.setups
+	})
 	for i := range f.Clusters {
 		if c, ctl := &f.Clusters[i], member.ControllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {
 			c.Readiness, c.LowWeights = ctl.LastExamination().Readiness, ctl.LowWeights("")

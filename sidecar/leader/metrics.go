@@ -31,8 +31,9 @@ var (
 		"Since when the commits of the primary may exist only once. Absent unless the primary is alone.", "cluster")
 	clusterFindings = metric.Gauge("cluster_findings",
 		"Number of current findings by code, priority (1 is the most urgent) and subject, which is a server or a node. "+
-			"The label maintenance is downtime, drain or pause if that explains the finding, and otherwise empty.",
-		"cluster", "code", "priority", "subject", "maintenance")
+			"The label maintenance is downtime, drain or pause if that explains the finding, and otherwise empty. "+
+			"The label title is the finding in words.",
+		"cluster", "code", "priority", "subject", "maintenance", "title")
 	clusterDowntimes = metric.Gauge("cluster_downtimes", "Number of servers that are in downtime.", "cluster")
 	primaryDowntime  = metric.Gauge("cluster_primary_downtime", "1 if the primary is in downtime, otherwise 0.", "cluster")
 	failoverBlocked  = metric.Gauge("cluster_failover_blocked",
@@ -127,7 +128,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 	if len(v.Blockers) > 0 {
 		send(failoverBlocked, 1, ctl.cluster, v.Blockers[0].Rule)
 	}
-	count, inDowntime := map[[4]string]int{}, map[topology.Addr]bool{}
+	count, inDowntime := map[[5]string]int{}, map[topology.Addr]bool{}
 	for _, d := range c.Downtime {
 		if d.Lasts(c.Snapshot.TakenAt) {
 			inDowntime[d.Server] = true
@@ -145,7 +146,7 @@ func (ctl *Controller) sendMetrics(send metric.Send, history []model.Recovery) {
 		case c.Paused.Lasts(c.Snapshot.TakenAt):
 			maintenance = "pause"
 		}
-		count[[4]string{string(f.Code), strconv.Itoa(f.Priority), f.Subject(), maintenance}]++
+		count[[5]string{string(f.Code), strconv.Itoa(f.Priority), f.Subject(), maintenance, f.Title}]++
 	}
 	for labels, n := range count {
 		send(clusterFindings, float64(n), append([]string{ctl.cluster}, labels[:]...)...)

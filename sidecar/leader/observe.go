@@ -75,6 +75,9 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 		return reply, fmt.Errorf("manage %s: %w", ctl.cluster, err)
 	}
 	ctl.Log.Warn("cluster now managed", "by", r.By, "epoch", res.Epoch)
+	if r.IsAutomatic { // the next new cluster need not wait, and the status shows a proxy that is behind
+		return reply, nil
+	}
 	isApplied := func(p topology.Proxy) bool { return p.Epoch >= res.Epoch || p.RoutesNothing() }
 	if behind := ctl.awaitProxies(ctx, isApplied); len(behind) > 0 {
 		return reply, fmt.Errorf("cluster %s is now managed, but ProxySQL on %s did not confirm the change within %s. "+

@@ -175,6 +175,7 @@ type reconciler struct {
 	savedAt         time.Time       // zero before the first copy
 	since           time.Time       // when route was applied
 	prepared        *bool           // whether ProxySQL is prepared for a switchover; nil: unknown
+	isDiskFenced    bool            // despite unsaved, the disk has no writer
 	unsaved         string          // why the copy on disk could not be written; "": it could
 	reverted        []string        // the last change by another tool
 	revertedAt      time.Time
@@ -548,6 +549,7 @@ func (k *reconciler) report(p topology.Proxy) {
 // setState publishes the state of ProxySQL, which the sidecar then reports to the leader.
 func (k *reconciler) setState(p topology.Proxy) {
 	p.Node, p.LedgerEpoch, p.CutoffMethod = k.Config.Node, k.ledgerEpoch, k.cut.Method
+	p.IsErrorHarmless = p.Error == "" && k.unsaved != "" && k.isDiskFenced
 	p.Error, p.Override, p.Rows = cmp.Or(p.Error, k.unsaved), k.override, k.rows
 	p.Epoch, p.NewestEpoch = min(p.Epoch, k.Acknowledged.epoch(k.cluster)), max(p.NewestEpoch, k.newestEpoch)
 	isFenceNoted := !k.lastFence.From.IsZero() && k.lastFence.To.IsZero()
@@ -594,8 +596,11 @@ func (k *reconciler) save(ctx context.Context) {
 	if err := k.Admin.Save(ctx, k.hostgroups()); errors.Is(err, proxysql.ErrBusy) {
 		return
 	} else if err != nil {
-		k.unsaved = fmt.Sprintf("the proxy's configuration could not be saved to disk: %v; after a restart, ProxySQL "+
-			"may route writes to an old primary", err)
+		k.isDiskFenced = errors.Is(err, proxysql.ErrOnlyOutdated)
+		k.unsaved = fmt.Sprintf("the proxy's configuration could not be saved to disk: %v", err)
+		if !k.isDiskFenced {
+			k.unsaved += "; after a restart, ProxySQL may route writes to an old primary"
+		}
 		k.logOnce("proxy configuration not saved", "error", k.unsaved)
 		return
 	}

@@ -123,7 +123,7 @@ func proxyOfAgent(p topology.Proxy) topology.Proxy {
 		Failures: p.Failures, Users: truncateMessages(p.Users), Version: p.Version,
 		KillsOnDisconnect: p.KillsOnDisconnect, ShortLimit: clip(p.ShortLimit), RepeatsWrites: clip(p.RepeatsWrites),
 		RuleUsers: truncateMessages(p.RuleUsers), OtherHostgroups: p.OtherHostgroups, ClientLimit: clip(p.ClientLimit),
-		SharedServers: p.SharedServers,
+		SharedServers: p.SharedServers, IsErrorHarmless: p.IsErrorHarmless,
 	}
 	if p.Override != nil {
 		// The audit log limits the events of each signature, which is the text in the last

@@ -142,7 +142,8 @@ func difference[V any](now, before map[string]V, same func(a, b V) bool) map[str
 // that change with each transaction, such as GTID sets and positions, and values that change with
 // time.
 func viewChanged(a, b topology.View) bool {
-	hasSameResult := a.Reach == b.Reach && a.Failures == b.Failures && a.IsUnconnected == b.IsUnconnected
+	hasSameResult := a.Reach == b.Reach && a.Failures == b.Failures && a.IsUnconnected == b.IsUnconnected &&
+		a.IsIntermittent == b.IsIntermittent
 	if !hasSameResult || !hasSameError(&a, &b) || (a.State == nil) != (b.State == nil) {
 		return true
 	}

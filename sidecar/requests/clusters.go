@@ -40,7 +40,11 @@ func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageReque
 	var adoption diagnostics.Adoption
 	var refusals []model.Refusal
 	if (!r.Force || r.Corrects) && s.Observes(cluster) && s.Ports.Adapters(cluster).Examiner != nil {
-		facts, err := s.Checkup.FactsForUser(ctx, cluster)
+		collect := s.Checkup.FactsForUser
+		if r.IsAutomatic {
+			collect = s.Checkup.FactsForNewCluster
+		}
+		facts, err := collect(ctx, cluster)
 		if err != nil {
 			return api.ManageReply{}, err
 		}

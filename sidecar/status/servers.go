@@ -22,6 +22,9 @@ func ServersOf(c *model.Input, route topology.Route, now time.Time) (list []api.
 		is.ServesReads, is.Lag = diagnosis.GetsReads(assessed, inst.Addr), assessed.LagOf(&inst)
 		is.Acknowledges = assessed.Primary.Fresh() && assessed.Primary.Commits.Wait &&
 			slices.Contains(assess.Addrs(assessed.Acknowledgers(route.Writer)), inst.Addr)
+		if inst.Reach == topology.Down && !assessed.IsDead(inst.Addr) { // a replica receives from it
+			is.Reach = topology.Stuck
+		}
 		is.Silence = assessed.Server(inst.Addr).SilentFor()
 		is.Unapplied, is.IsDraining = inst.State.Unapplied(), assessed.IsBeingDrained(inst.Addr)
 		list = append(list, is)

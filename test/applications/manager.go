@@ -22,9 +22,12 @@ type Manager interface {
 	// Switchover is a planned change. It returns the time of the command or the request.
 	Switchover(ctx context.Context) (time.Duration, error)
 	// Fail applies a fault to the primary. Once there is another primary, it ends the process of the
-	// old one, and brings that server back.
-	Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) error
+	// old one.
+	Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) (Restore, error)
 }
+
+// Restore brings a failed primary back as a replica.
+type Restore func(context.Context) error
 
 // Remora is a fleet of sidecars.
 type Remora struct {
@@ -56,14 +59,14 @@ func (r Remora) Command(ctx context.Context, args ...string) (time.Duration, err
 }
 
 // Fail leaves the return of the old primary to Remora.
-func (r Remora) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) error {
+func (r Remora) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server) error) (Restore, error) {
 	struck, err := r.Primary(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if _, err := r.ApplyFault(ctx, load, "fault", fault, struck.Kill); err != nil {
+	_, err = r.ApplyFault(ctx, load, "fault", fault, struck.Kill)
+	return func(ctx context.Context) error {
+		_, err := r.ReturnServer(ctx, struck)
 		return err
-	}
-	_, err = r.ReturnServer(ctx, struck)
-	return err
+	}, err
 }

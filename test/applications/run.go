@@ -185,7 +185,10 @@ func change(ctx context.Context, m Manager, load *lab.Load, what string) (time.D
 	began := time.Now()
 	var err error
 	if what == "killed" {
-		err = m.Fail(ctx, load, (*lab.Server).Kill)
+		var restore Restore
+		if restore, err = m.Fail(ctx, load, (*lab.Server).Kill); err == nil {
+			err = restore(ctx)
+		}
 	} else {
 		_, err = m.Switchover(ctx)
 	}

@@ -216,10 +216,8 @@ func (b busySetup) killWithOrchestrator(ctx context.Context, r *Run) error {
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 		ctx, cancel := context.WithTimeout(ctx, roundLimit)
 		defer cancel()
-		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), b.servers(r.Flavor), 0, map[string]any{
-			// It waits for the relay log, and starts no second recovery meanwhile.
-			"InstanceBulkOperationsWaitTimeoutSeconds": 300, "RecoveryPeriodBlockSeconds": 300,
-		})
+		opts := applications.PeerOptions{Program: r.orchestrator(), Servers: b.servers(r.Flavor)}
+		o, err := applications.StartOrchestrator(ctx, l, opts, map[string]any{"RecoveryPeriodBlockSeconds": 300})
 		if err != nil {
 			return err
 		}

@@ -162,7 +162,7 @@ func playClients(ctx context.Context, r *Run, opts applications.Options) error {
 	}
 	servers.Server.SemiSync = false
 	return r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		m, err := applications.StartOrchestrator(ctx, l, r.opts.Orchestrator, servers, 0)
+		m, err := applications.StartOrchestrator(ctx, l, applications.PeerOptions{Program: r.opts.Orchestrator, Servers: servers})
 		if err != nil {
 			return err
 		}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/applications"
 	"github.com/remora-ha/remora/test/fleet"
@@ -17,11 +19,11 @@ import (
 	"github.com/remora-ha/remora/test/websites"
 )
 
-// rest is the time between two events. orchestrator needs two polls to see the new roles.
-const rest = 2 * time.Second
+// ofTool separates the name of a tool from that of its figure.
+const ofTool = " · "
 
-// contest gives Remora and orchestrator the same clients and the same events. Both use semi-sync.
-// orchestrator runs as one node, polls each second, and changes the proxies with hooks.
+// contest gives Remora and its peers the same clients and the same events. All use semi-sync. A
+// peer runs as one node, and changes only one proxy.
 type contest struct {
 	events      []event
 	roundTrip   time.Duration
@@ -29,11 +31,13 @@ type contest struct {
 }
 
 func contests() []Measurement {
+	const compared = "kills, freezes and switchovers, compared with orchestrator and replication-manager"
+	events := []event{kill, freeze, plannedChange}
 	return []Measurement{
-		{Name: "orchestrator", About: "switchovers, kills, freezes and shutdowns, compared with orchestrator", Times: 10,
-			Run: contest{events: []event{plannedChange, kill, shutdown, freeze}}.run}, // a freeze can end the run of the peer
-		{Name: "orchestrator-30ms", About: "switchovers and kills with a round trip of 30 ms between all hosts", Times: 5,
-			Run: contest{events: []event{plannedChange, kill}, roundTrip: 30 * time.Millisecond}.run},
+		{Name: "peers", About: compared, Times: 10, Run: contest{events: events}.run},
+		{Name: "peers-30ms", About: "the same with a round trip of 30 ms between all hosts", Times: 10,
+			Run: contest{events: events, roundTrip: 30 * time.Millisecond}.run},
+		{Name: "peers-shutdown", About: "the same for a clean shutdown", Times: 5, Run: contest{events: []event{shutdown}}.run},
 		{Name: "websites", About: "people edit WordPress and MediaWiki during switchovers, a rolling restart and kills",
 			Times: 10, Run: contest{events: []event{plannedChange, waitingChange, rollingRestart, fewKills},
 				hasWebsites: true}.run},
@@ -44,9 +48,9 @@ func contests() []Measurement {
 type contestant struct {
 	applications.Manager
 	name    string
-	remora  *applications.Remora // nil for orchestrator
+	remora  *applications.Remora // nil for a peer
 	nodes   []*lab.Host
-	load    *lab.Load
+	loads   []*lab.Load // one for each round
 	editors []*websites.Editors
 }
 
@@ -60,26 +64,58 @@ func (c contest) options() fleet.Options {
 }
 
 func (c contest) run(ctx context.Context, r *Run) error {
-	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error { return c.playRemora(ctx, r, l) })
-	if r.Binary != "" { // the run of this version has measured the peer
+	err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error { return c.playRemora(ctx, r, l, false) })
+	if r.Binary != "" { // the run of this version measures the others
 		return err
 	}
-	if r.orchestrator() == "" {
-		r.Note("orchestrator is not measured: it is not on PATH or in ORCHESTRATOR_BIN")
-		return err
+	if !c.hasWebsites && slices.ContainsFunc(c.events, func(e event) bool { return e.command != nil }) {
+		planned := contest{events: []event{plannedChange}, roundTrip: c.roundTrip}
+		err = errors.Join(err, r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+			return planned.playRemora(ctx, r, l, true)
+		}))
 	}
-	return errors.Join(err, r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
-		servers := c.options().Topology
-		servers.Server.Flavor, servers.Server.DropUnacked = r.Flavor, true
-		o, err := applications.StartOrchestrator(ctx, l, r.orchestrator(), servers, c.roundTrip)
-		if err != nil {
-			return err
-		}
-		return c.play(ctx, r, l, &contestant{Manager: o, name: "orchestrator", nodes: o.Nodes})
-	}))
+	c.playPeer(ctx, r, "orchestrator", r.orchestrator(),
+		func(ctx context.Context, l *lab.Lab, opts applications.PeerOptions) (*applications.Peer, error) {
+			return applications.StartOrchestrator(ctx, l, opts)
+		})
+	if !c.hasWebsites { // they cannot reach an isolated network
+		manager, _ := exec.LookPath(cmp.Or(os.Getenv("REPLICATION_MANAGER_BIN"), "replication-manager"))
+		c.playPeer(ctx, r, "replication-manager", manager, applications.StartReplicationManager)
+	}
+	return err
 }
 
-func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
+// playPeer gives each kind of event new servers, so that the others are measured if one fails.
+func (c contest) playPeer(ctx context.Context, r *Run, name, program string,
+	start func(context.Context, *lab.Lab, applications.PeerOptions) (*applications.Peer, error)) {
+	if program == "" {
+		r.Note("%s is not measured: its program was not found", name)
+		return
+	}
+	opts := applications.PeerOptions{Program: program, Servers: c.options().Topology, IsIsolated: !c.hasWebsites,
+		RoundTrip: c.roundTrip}
+	opts.Servers.Server.Flavor = r.Flavor
+	for _, e := range xslices.Filter(c.events, func(e event) bool { return !e.needsRemora }) {
+		c.events = []event{e}
+		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
+			starting, cancel := context.WithTimeout(ctx, peerRoundLimit)
+			defer cancel()
+			p, err := start(starting, l, opts)
+			if err != nil {
+				return err
+			}
+			return c.play(ctx, r, l, &contestant{Manager: p, name: name, nodes: []*lab.Host{p.Node}})
+		})
+		if err != nil {
+			r.Note("%s has ended early: %v", name, err)
+		}
+	}
+}
+
+// peerRoundLimit ends the wait for a peer that has given up.
+const peerRoundLimit = time.Minute
+
+func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab, isStateless bool) error {
 	var f *fleet.Fleet
 	restart, err := l.Service(ctx, "restart", func(ctx context.Context, args []string) error {
 		return f.DB.ByAddr(args[0]).Restart(ctx)
@@ -88,7 +124,7 @@ func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
 		return err
 	}
 	opts := c.options()
-	opts.Hosts, opts.RoundTrip = c.roundTrip > 0, c.roundTrip
+	opts.Hosts, opts.RoundTrip, opts.IsStateless = c.roundTrip > 0, c.roundTrip, isStateless
 	opts.Commands = map[string]string{"restart": restart + " {server}"}
 	s, err := r.start(ctx, l, opts)
 	if err != nil {
@@ -96,29 +132,23 @@ func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab) error {
 	}
 	f = s.f
 	remora := applications.Remora{Fleet: f}
-	return c.play(ctx, r, l, &contestant{Manager: remora, name: "Remora", remora: &remora, nodes: f.Nodes})
+	name := "Remora" + phrase.When(isStateless, ", declared")
+	return c.play(ctx, r, l, &contestant{Manager: remora, name: name, remora: &remora, nodes: f.Nodes})
 }
 
 func (c contest) play(ctx context.Context, r *Run, l *lab.Lab, t *contestant) (err error) {
 	proxies := xslices.Map(t.Proxies(), func(p *lab.Proxy) string { return p.ClientAddr })
-	writers := 3 * len(proxies)
+	clients := lab.LoadOptions{Writers: 9, Pace: pace, Hosts: t.nodes, Addrs: proxies}
 	if c.hasWebsites {
-		writers = len(proxies) // they only measure the pause, and PHP needs the processors
+		clients.Writers = 3 // they only measure the pause, and PHP needs the processors
 		t.editors, err = startWebsites(ctx, l, proxies)
 		if err != nil {
 			return err
 		}
 	}
-	t.load, err = l.Load(ctx, lab.LoadOptions{Writers: writers, Pace: pace, Hosts: t.nodes, Addrs: proxies})
-	if err != nil {
-		return err
-	}
 	for _, e := range c.events {
-		if e.needsRemora && t.remora == nil {
-			continue
-		}
 		for range min(r.N, cmp.Or(e.mostRounds, r.N)) {
-			if err := t.measure(ctx, r, e); err != nil {
+			if err := t.measure(ctx, r, l, clients, e); err != nil {
 				return fmt.Errorf("%s, %s: %w", t.name, e.name, err)
 			}
 		}
@@ -141,15 +171,28 @@ func startWebsites(ctx context.Context, l *lab.Lab, proxies []string) ([]*websit
 	return []*websites.Editors{bloggers, authors}, errors.Join(blogErr, wikiErr)
 }
 
-// measure plays one round of an event.
-func (t *contestant) measure(ctx context.Context, r *Run, e event) error {
-	ctx, cancel := context.WithTimeout(ctx, roundLimit)
+// measure plays one round of an event. The clients write only during it.
+func (t *contestant) measure(ctx context.Context, r *Run, l *lab.Lab, clients lab.LoadOptions, e event) error {
+	limit := roundLimit
+	if t.remora == nil {
+		limit = peerRoundLimit
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := cmp.Or(t.CaughtUp(ctx), wait(ctx, rest)); err != nil {
+	if err := t.CaughtUp(ctx); err != nil {
 		return err
 	}
-	name, began := t.name+", "+e.name, time.Now()
-	took, err := e.play(ctx, t)
+	load, err := l.Load(ctx, clients)
+	if err != nil {
+		return err
+	}
+	defer load.Stop()
+	t.loads = append(t.loads, load)
+	if err := wait(ctx, warm+rand.N(time.Second)); err != nil { // at any moment between two polls
+		return err
+	}
+	name, began := t.name+ofTool+e.name, time.Now()
+	took, restore, err := e.play(ctx, t, load)
 	if exit := new(exec.ExitError); errors.As(err, &exit) {
 		r.Count(name+": refusals", 1)
 		r.Note("%s: %v", name, err)
@@ -158,17 +201,18 @@ func (t *contestant) measure(ctx context.Context, r *Run, e event) error {
 	if err != nil {
 		return err
 	}
-	if _, err := t.load.AwaitWrites(ctx, time.Now()); err != nil {
+	if _, err := load.AwaitWrites(ctx, time.Now()); err != nil {
 		return err
 	}
-	seen := t.load.Window(began, time.Now())
+	seen := load.Window(began, time.Now())
+	load.Stop()
 	r.Progress("%s: %s", name, seen)
-	r.AddTime(name+": time without writes", seen.Outage.Duration())
+	r.AddTime(name+": no writes", seen.Outage.Duration())
 	r.Count(name+": client errors", len(seen.Failures))
 	if took > 0 {
 		r.AddTime(name+": command", took)
 	}
-	return t.addEdits(ctx, r, name, lab.Interval{From: began, To: seen.To})
+	return cmp.Or(restore(ctx), t.addEdits(ctx, r, name, lab.Interval{From: began, To: seen.To}))
 }
 
 // addEdits records what the users of the websites got in a period, once their edits have ended.
@@ -198,16 +242,18 @@ func (t *contestant) addEdits(ctx context.Context, r *Run, name string, period l
 
 // verify compares all that succeeded with the primary. Only Remora promises that nothing is lost.
 func (t *contestant) verify(ctx context.Context, r *Run) error {
-	t.load.Stop()
 	primary, err := t.Primary(ctx)
 	if err != nil {
 		return err
 	}
-	verdict, err := t.load.Verify(ctx, primary.DB())
-	if err != nil {
-		return err
+	lost := 0
+	for _, load := range t.loads {
+		verdict, err := load.Verify(ctx, primary.DB())
+		if err != nil {
+			return err
+		}
+		lost += len(verdict.Lost)
 	}
-	lost := len(verdict.Lost)
 	for _, site := range t.editors {
 		site.Stop()
 		edits, err := site.Lost(ctx, primary.DB())
@@ -216,7 +262,7 @@ func (t *contestant) verify(ctx context.Context, r *Run) error {
 		}
 		lost += edits
 	}
-	r.Count(t.name+": acknowledged writes lost", lost)
+	r.Count(t.name+ofTool+"all: acknowledged writes lost", lost)
 	if lost > 0 && t.remora != nil {
 		r.AddViolation("%d acknowledged writes were lost", lost)
 	}

@@ -33,6 +33,9 @@ type Options struct {
 	Orchestrator string        // applications: the program for a comparison; empty: none
 }
 
+// ofBaseline ends the name of a result of [Options.Baseline].
+const ofBaseline = " of the baseline"
+
 // Run is a measurement in progress.
 type Run struct {
 	*Result
@@ -93,7 +96,7 @@ func playOne(ctx context.Context, opts Options, m Measurement, flavor lab.Flavor
 		run.Name += " without TLS"
 	}
 	if binary != "" {
-		run.Name += " of the baseline"
+		run.Name += ofBaseline
 	}
 	if opts.N > 0 {
 		run.N = opts.N

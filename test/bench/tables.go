@@ -30,7 +30,7 @@ func timeCommands(ctx context.Context, r *Run, l *lab.Lab, tables int) error {
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(wait(ctx, rest), s.f.Converged(ctx)); err != nil {
+	if err := cmp.Or(wait(ctx, 2*warm), s.f.Converged(ctx)); err != nil {
 		return err
 	}
 	remora := applications.Remora{Fleet: s.f}

@@ -60,7 +60,7 @@ func DirectWrites(c *assess.Cluster) (topology.Addr, model.Writes) {
 				"primary"))
 	}
 	w := impossible("This host cannot reach any writable server.", startFleet, advice.PromoteByHand.On(primary).
-		Saying("if the primary is down, promote a replica manually as described in docs/on-call/emergency.md"))
+		Saying("if the primary is down, promote a replica manually as described in docs/on-call/by-hand.md"))
 	w.Affected = "Clients that use the proxy on this host"
 	return primary, w.Because(c.ProbeFailures(c.Primary)...)
 }

@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -8,8 +9,10 @@ import (
 	"github.com/remora-ha/remora/failover/explain"
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/advice"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/failover/replication/repair"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/test/scene"
 )
 
@@ -98,6 +101,19 @@ func TestReplicationErrorsAreExplained(t *testing.T) {
 		}
 		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("got  %q\nwant %q", got, tt.want)
+		}
+	}
+}
+
+// A job with a privileged account has written on a replica, whose applier then fails.
+func TestAnApplierThatFailsBehindErrantTransactionsGetsTheRevertAsAdvice(t *testing.T) {
+	for _, errno := range []int{topology.OutOfOrderGTID, 1062, 1032} {
+		b := scene.Primary("a").Replica("b", scene.FailedBy(0, errno), scene.Has("0-1-100", "0-1-100,0-2-101")).Replica("c")
+		f, _ := xslices.Find(diagnosis.Analyze(b.Assessed()), func(f model.Finding) bool {
+			return f.Code == "ReplicationBroken"
+		})
+		if !slices.ContainsFunc(f.Actions, func(a advice.Action) bool { return a.Kind == advice.Revert }) {
+			t.Errorf("error %d: the advice is %+v", errno, f.Actions)
 		}
 	}
 }

@@ -314,7 +314,7 @@ func writesUnread(c *assess.Cluster) model.Writes {
 			"disconnected, after about 10 s.", c.PrimaryAddr), waitOrResume(c))
 	case isStuck(c) && outOfConnections(c):
 		return writesWithoutConnections(c)
-	case c.Primary.AcceptsLogins():
+	case c.Primary.AcceptsLogins() && !isIntermittent(c):
 		w.Cause = fmt.Sprintf("Primary %s accepts logins, but its status query does not end.", c.PrimaryAddr)
 		w.Actions = append([]advice.Action{restoreServer(c, c.Primary)}, lastResort(c)...)
 	case isStuck(c):
@@ -323,6 +323,13 @@ func writesUnread(c *assess.Cluster) model.Writes {
 	case hasUnresolvedName(c.ProbeFailures(c.Primary)):
 		w.Cause = fmt.Sprintf("The name of primary %s cannot be resolved%s.", c.PrimaryAddr, firstProbeError(c))
 		w.Actions = []advice.Action{findUnreachable(c.PrimaryAddr)}
+	case isIntermittent(c):
+		w.Cause, w.Actions = phrase.Sentence(describeIntermittent(c)), leaveIntermittent(c)
+	case c.Primary != nil && c.Primary.Reach == topology.Down && acceptsConnections(c.Primary):
+		w.Cause = fmt.Sprintf("Primary %s accepts connections but answers none, and %s binary log events from it.",
+			c.PrimaryAddr, decision.ReceiversWords(c.Receivers(c.PrimaryAddr)))
+		w.Actions = append([]advice.Action{read(unreachablePage, c.PrimaryAddr).Saying("check the load of %s, and "+
+			"whether its thread pool is blocked", c.PrimaryAddr)}, lastResort(c)...)
 	case c.Primary != nil && c.Primary.Reach == topology.Down:
 		w.Cause = fmt.Sprintf("The sidecars cannot reach primary %s, but %s binary log events from it.",
 			c.PrimaryAddr, decision.ReceiversWords(c.Receivers(c.PrimaryAddr)))

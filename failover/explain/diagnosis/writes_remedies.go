@@ -184,7 +184,7 @@ func restorePrimary(c *assess.Cluster) []advice.Action {
 	if c.Primary.ReplacedView() == nil {
 		a := c.OnlyWritable()
 		return []advice.Action{advice.StartServer.On(c.PrimaryAddr).Saying("%s", phrase.When(a != "", "If you have "+
-			"promoted %s manually, finish the steps in docs/on-call/emergency.md instead.", a))}
+			"promoted %s manually, finish the steps in docs/on-call/by-hand.md instead.", a))}
 	}
 	known := c.Primary.Identity
 	return []advice.Action{read(serversPage+"#a-server-was-replaced", c.PrimaryAddr).Saying("make sure that %s is the address "+

@@ -17,6 +17,18 @@ func closed3(b *scene.Builder, change func(*topology.Proxy)) *scene.Builder {
 	return b.Proxy("s1", change).Proxy("s2", change).Proxy("s3", change)
 }
 
+// timingOut turns the refused probes of the primary into timeouts.
+func timingOut(b *scene.Builder, isIntermittent bool) *scene.Builder {
+	for n := range b.Inst("a").Views {
+		v := &b.Inst("a").Views[n]
+		v.IsIntermittent = isIntermittent
+		if v.Reach == topology.Refused {
+			v.Reach, v.Failures = topology.TimedOut, 2
+		}
+	}
+	return b
+}
+
 func TestWrites(t *testing.T) {
 	three := func() *scene.Builder { return scene.Primary("a").Replica("b").Replica("c") }
 	stopped := scene.Threads(topology.ThreadNo, topology.ThreadNo)
@@ -47,6 +59,10 @@ func TestWrites(t *testing.T) {
 		}), model.WritesUnknown, "access denied", "read a:3306"},
 		"one node is cut off": {three().Unreachable("a", "s2"), model.WritesUnknown, "unreachable from s2",
 			"read a:3306"},
+		"all nodes lose the primary in turn": {timingOut(three().Unreachable("a", "s2"), true), model.WritesUnknown,
+			"answers s1, s2 and s3 only at times", "read a:3306, failover b:3306"},
+		"the thread pool is blocked": {timingOut(three().Unreachable("a", "s1", "s2", "s3"), false), model.WritesUnknown,
+			"accepts connections but answers none", "read a:3306"},
 		"it only lacks a replica": {three().Unreachable("b", "s2"), model.WritesPossible, "", ""},
 		"a replica is dead":       {three().Kill("c"), model.WritesPossible, "", ""},
 		"someone closed the primary": {scene.Primary("a", scene.With(func(st *topology.State) { st.ReadOnly = true })).

@@ -31,7 +31,14 @@ type History struct {
 	// hasAnswered and wasRefused are about the probes of this process.
 	hasAnswered, wasRefused bool
 	refusedSince            time.Time
+	// lastReach is the result of the last probe. losses are the last two times at which a timeout has
+	// followed an answer, the newer one first.
+	lastReach Reach
+	losses    [2]time.Time
 }
+
+// intermittentWithin is the time in which two separate timeouts make a server intermittent.
+const intermittentWithin = 20 * time.Second
 
 // shortestBoot is less than any host needs to restart.
 const shortestBoot = 5 * time.Second
@@ -49,6 +56,10 @@ func (h *History) NoteReach(v *View) {
 		h.refusedSince = v.At
 	}
 	v.WasRefused, v.RefusedSince, v.HasNeverAnswered = h.wasRefused, h.refusedSince, !h.hasAnswered
+	if v.Reach == TimedOut && h.lastReach == Answered {
+		h.losses = [2]time.Time{v.At, h.losses[0]}
+	}
+	h.lastReach, v.IsIntermittent = v.Reach, v.At.Sub(h.losses[1]) < intermittentWithin
 	switch {
 	case v.Reach == TimedOut:
 		h.hostSeen = time.Time{}

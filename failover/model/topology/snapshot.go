@@ -219,6 +219,8 @@ type Proxy struct {
 	Silent bool `json:"silent,omitempty"`
 	// Error is the reason why the proxy does not have the newest epoch, or has not saved it.
 	Error string `json:"error,omitempty"`
+	// IsErrorHarmless is true if only the copy on disk is outdated, and that copy has no writer.
+	IsErrorHarmless bool `json:"is_error_harmless,omitempty"`
 	// Drift are rows that somebody else changed and that the sidecar has corrected.
 	Drift []string `json:"drift,omitempty"`
 	// Conflict names another tool that also changes the hostgroups of Remora. The sidecar does not

@@ -38,6 +38,8 @@ type View struct {
 	AcceptsLogin bool `json:"accepts_login,omitempty"`
 	// IsUnconnected is true if the probe could not open a TCP connection.
 	IsUnconnected bool `json:"is_unconnected,omitempty"`
+	// IsIntermittent is true if the server has answered and timed out in turn in the last seconds.
+	IsIntermittent bool `json:"is_intermittent,omitempty"`
 	// IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
 	// each connection since.
 	IsShuttingDown bool `json:"is_shutting_down,omitempty"`

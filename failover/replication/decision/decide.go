@@ -195,10 +195,13 @@ func decideOpen(c *assess.Cluster) model.Decision {
 	next := "no steps remain"
 	if stages := plan.Remaining(c); len(stages) > 0 {
 		next = fmt.Sprintf("the next step is: %s", stages[0])
-		if step := stages[0][0]; step.OnlyWaits {
+		switch step := stages[0][0]; {
+		case step.OnlyWaits:
 			next = step.Reason
-		} else if step.Kind == model.Conclude {
+		case step.Kind == model.Conclude:
 			next = "Remora is recording the result"
+		case step.Kind == model.FenceProxies && len(stages[0]) == 1:
+			next = "Remora is waiting for the proxies to stop writes"
 		}
 		next += plan.DescribeFailure(c, stages[0])
 		if s := Applying(c, stages[0]); s != nil { // an attempt that times out is no failure

@@ -334,7 +334,7 @@ func TestEveryCycleYieldsOneSentence(t *testing.T) {
 		{scene.Primary("a").Replica("b").Kill("a"),
 			"main: primary a:3306 is dead: 3 of 3 sidecars cannot reach it, and no replica is receiving events from it, although all replicas are reachable; failing over to b:3306"},
 		{scene.Primary("a").Replica("b").Kill("a").Begin(),
-			"main: failover main-12 from a:3306 to b:3306 is in progress; the next step is: proxies: writer fenced"},
+			"main: failover main-12 from a:3306 to b:3306 is in progress; Remora is waiting for the proxies to stop writes"},
 		{scene.Primary("a").Replica("b").Ask(model.Request{ID: "r", Kind: model.KindSwitchover, By: "ann"}),
 			"main: switching over from a:3306 to b:3306, requested by ann, with a timeout of 10s"},
 	}

@@ -60,7 +60,7 @@ func run() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	report, err := bench.RunAll(ctx, opts)
-	fmt.Printf("Report: %s.json, %s.svg\n", *out, *out)
+	fmt.Printf("%s\nReport: %s.json, %s.svg\n", report.Tables(), *out, *out)
 	switch {
 	case ctx.Err() != nil:
 		fmt.Fprintln(os.Stderr, "bench: interrupted; all started processes were stopped")
