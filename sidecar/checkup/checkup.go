@@ -117,7 +117,7 @@ func (e *examiner) facts(ctx context.Context, cluster string, askNodes func(cont
 	ctx, cancel := context.WithTimeout(ctx, examineAll)
 	defer cancel()
 	leader, _ := e.ports.Consensus.Leader()
-	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader, Hostgroups: HostgroupsOf(specs)}
+	f := &doctor.Facts{TakenAt: time.Now(), Node: e.cfg.Node, Leader: leader}
 	if cluster == "" {
 		f.Clusters = xslices.Map(specs.Names(), e.clusterFacts)
 	} else {
@@ -126,7 +126,7 @@ func (e *examiner) facts(ctx context.Context, cluster string, askNodes func(cont
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		shared := askNodes(ctx)
-		f.Nodes, f.Setups = shared.nodes, shared.setups
+		f.Nodes, f.Setups, f.Hostgroups = shared.nodes, shared.setups, shared.hostgroups
 	})
 	for i := range f.Clusters {
 		if c, ctl := &f.Clusters[i], member.ControllerOf(e.leading(), f.Clusters[i].Name); ctl != nil {

@@ -7,20 +7,22 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/doctor"
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/sample"
 )
 
 // nodeFacts are the facts that all clusters share. Their cost grows with the fleet.
 type nodeFacts struct {
-	nodes  []doctor.Node
-	setups []doctor.NodeSetup
+	nodes      []doctor.Node
+	setups     []doctor.NodeSetup
+	hostgroups map[string]topology.Hostgroups
 }
 
 // askNodes examines all voters in parallel.
 func (e *examiner) askNodes(ctx context.Context) nodeFacts {
 	nodes := e.nodes()
-	f := nodeFacts{nodes: make([]doctor.Node, len(nodes))}
+	f := nodeFacts{nodes: make([]doctor.Node, len(nodes)), hostgroups: HostgroupsOf(e.specs())}
 	var asking sync.WaitGroup
 	asking.Go(func() { f.setups = e.setups(ctx) })
 	for i, n := range nodes {
