@@ -106,11 +106,14 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetIn(a.in)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
-	err := suggestCommand(root, args)
+	command, err := root, suggestCommand(root, args)
 	if err == nil {
-		err = root.ExecuteContext(ctx)
+		command, err = root.ExecuteContextC(ctx)
 	}
 	a.report(err)
+	if refused := isRefusal(err); refused != nil && command.CommandPath() == "remora switchover" {
+		a.showOnStderr(func(p *page) { viewForce(p, 2, refused.Refusals) })
+	}
 	return codeOf(err)
 }
 
@@ -151,7 +154,6 @@ func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
 	p.row(0, cell{"remora: refused:", bad}, main.Message, cell{"(remora explain " + main.Rule + ")", dim})
 	viewRemedy(p, 2, main.Remedy, main.Command)
 	viewReasons(p, xslices.Filter(reasons, func(r model.Refusal) bool { return r.Message != main.Message }))
-	viewForce(p, 2, reasons)
 	what := message
 	for _, r := range reasons {
 		what, _, _ = strings.Cut(what, r.Message)

@@ -91,7 +91,6 @@ func viewRefusals(p *page, in int, list []model.Refusal) {
 		}
 		hasRemedy[r.Subject] = true
 	}
-	viewForce(p, in, list)
 }
 
 func hasSameHeading(a, b model.Refusal) bool {
@@ -100,9 +99,7 @@ func hasSameHeading(a, b model.Refusal) bool {
 
 // viewForce names the commands that override refusals, if they can override all of them.
 func viewForce(p *page, in int, list []model.Refusal) {
-	if len(list) > 0 && !slices.ContainsFunc(list, func(r model.Refusal) bool {
-		return !r.Overridable || r.Rule == model.RuleDoctor // its remedy names the flag of `remora cluster manage`
-	}) {
+	if len(list) > 0 && !slices.ContainsFunc(list, func(r model.Refusal) bool { return !r.Overridable }) {
 		p.say(in, dim, "To override these checks, run `remora switchover CLUSTER --force`. If the primary has failed, "+
 			"run `remora failover CLUSTER` instead. A forced failover can lose transactions.")
 	}

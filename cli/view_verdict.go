@@ -45,6 +45,7 @@ func viewDecision(p *page, d *model.Decision) {
 	if len(d.Refusals) > 0 {
 		p.heading("Refusals")
 		viewRefusals(p, 2, d.Refusals)
+		viewForce(p, 2, d.Refusals)
 	}
 	viewLoss(p, d.Loss)
 }
@@ -78,6 +79,7 @@ func viewCandidates(p *page, list []model.Candidate) {
 			p.say(5, plain, "reasons for this rank: %s", strings.Join(c.Rank, "; "))
 		}
 		viewRefusals(p, 5, c.Refusals)
+		viewForce(p, 5, c.Refusals)
 	}
 }
 

@@ -24,6 +24,9 @@ type RevertRequest struct {
 	Primary topology.Addr
 	// FormerReplicas were read with another source, so their connections to the server are dead.
 	FormerReplicas []topology.Addr
+	// Judged is what the server had executed when Set was found to contain all its extra transactions.
+	// Revert deletes no later ones of its clients. If Judged is empty, the caller excludes them.
+	Judged gtid.Set
 	// IsDry only checks the request. It cannot detect rows that were changed without a binary log.
 	IsDry bool
 	// TempDir gets a temporary file, about as large as the transactions.
@@ -131,6 +134,9 @@ func (a *actor) readForRevert(ctx context.Context, request RevertRequest) (*dial
 		return nil, a.failed("it is not read-only")
 	case r.State.SemiSync.Waiting > 0:
 		return nil, a.failed("commits are still waiting for a replica")
+	}
+	if newer := r.State.Executed.Subtract(request.Judged); !request.Judged.Empty() && isLocalTo(r.State)(newer) {
+		return nil, a.failed("a client has committed there during the revert; stop it, and repeat the command")
 	}
 	return r, a.refuseReplicas(r.State, request.FormerReplicas)
 }

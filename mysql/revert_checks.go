@@ -61,6 +61,6 @@ func isLocalTo(st *topology.State) func(id gtid.Set) bool {
 		if id.Flavor() == gtid.MariaDB {
 			return id.HasServer(st.ServerID)
 		}
-		return strings.HasPrefix(id.String(), st.ServerUUID+":")
+		return strings.Contains(id.String(), st.ServerUUID+":")
 	}
 }

@@ -154,3 +154,29 @@ func TestDiscardRemovesTransactionsFromTheRelayLog(t *testing.T) {
 		t.Errorf("it has received %s, want %s", got, base)
 	}
 }
+
+// A privileged job commits before the nth request of the revert. Its transaction is in no saved
+// file, so it must stay in the binary log.
+func TestADiscardDeletesNoTransactionOfAJobThatStillWrites(t *testing.T) {
+	only(t, lab.MariaDB, "super_read_only stops such a job on MySQL")
+	for _, nth := range []int{0, 1, 2, 4} {
+		t.Run(fmt.Sprint(nth), func(t *testing.T) {
+			_, replica, extra := errantReplica(t, "INSERT INTO lab.writes VALUES (9, 9)")
+			sv, judged, requests := servers(t, testConfig()), look(t, replica).Executed, 0
+			var written gtid.Set
+			job := func(context.Context) error {
+				if requests++; requests == nth+1 {
+					must(t, replica.Exec(testContext(t), "INSERT INTO lab.writes VALUES (9, 10)"))
+					written = look(t, replica).Executed.Subtract(judged)
+				}
+				return nil
+			}
+			must(t, job(testContext(t)))
+			sv.Confirm = job
+			_, err := sv.Revert(testContext(t), RevertRequest{Server: addr(replica), Set: extra, Judged: judged})
+			if has := look(t, replica).Executed; err == nil || written.Empty() || !has.Contains(written) {
+				t.Errorf("the job has committed %s, and the server has %s after the revert: %v", written, has, err)
+			}
+		})
+	}
+}

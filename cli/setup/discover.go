@@ -15,6 +15,7 @@ import (
 
 	"github.com/remora-ha/remora/api/diagnostics"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/accounts"
@@ -368,6 +369,11 @@ func patternOf(host string, port int) string { return fmt.Sprintf("%s:%d", host,
 // warnOfOtherReplicas names the registered replicas that discovery.allow will not list.
 func (c *Cluster) warnOfOtherReplicas() {
 	for _, s := range c.Servers {
+		found := len(xslices.Filter(c.Servers, func(r *Server) bool { return r.Source == s.Addr }))
+		if n := s.state.UnnamedReplicas; n > found {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s has %s that Remora cannot find; if they are your servers, add "+
+				"them to the reader hostgroup in ProxySQL, and run `remora init` again", s.Addr, phrase.Count(n-found, "replica")))
+		}
 		for _, a := range s.state.Replicas {
 			if a != "" && c.source.Proxy != "" && !slices.Contains(c.allowed(), patternOf(a.Host(), a.Port())) {
 				c.Warnings = append(c.Warnings, fmt.Sprintf("%s has registered as a replica of %s, but is not in ProxySQL; "+

@@ -56,8 +56,15 @@ func (c *Cluster) SavingsOf(a topology.Addr, set gtid.Set) Savings {
 	return s
 }
 
-// HaveGrown reports whether some of the transactions came after others had been saved.
-func (s Savings) HaveGrown() bool { return len(s.files) > 1 || (s.HasFiles() && !s.Untried.Empty()) }
+// AreGrowing reports whether transactions keep coming after others have been saved.
+func (s Savings) AreGrowing(now time.Time) bool {
+	const lately = 10 * time.Second
+	isNew := func(f *model.SavedFile) bool { return now.Sub(f.At) < lately }
+	return (s.HasFiles() && !s.Untried.Empty()) || (len(s.files) > 1 && slices.ContainsFunc(s.files, isNew))
+}
+
+// Files returns the files that have the transactions, the newest first.
+func (s Savings) Files() []*model.SavedFile { return s.files }
 
 // savedBetween returns the transactions of a server that were completely saved between two
 // times. Remora saves only what a primary in service lacks.

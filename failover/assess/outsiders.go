@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/xslices"
@@ -209,4 +210,23 @@ func (c *Cluster) countBeyond(a model.OutsideAcks, history gtid.Set) int {
 		return 0
 	}
 	return a.Count
+}
+
+// AdviseAdmission says how replicas outside of the cluster become members. In observe mode Remora
+// runs no operation, so it can only discover them.
+func (c *Cluster) AdviseAdmission(s model.Strangers) string {
+	var steps []string
+	if s.Unnamed > 0 {
+		steps = append(steps, "set report_host in the option file of each replica, and restart it")
+	}
+	switch {
+	case c.Observed && c.HasAllowList:
+		steps = append(steps, "add each replica to discovery.allow on each voter, and run `remora config reload` there")
+	case len(s.Addrs) > 0 && !c.Observed:
+		steps = append(steps, fmt.Sprintf("run `remora server add %s %s`%s", c.Snapshot.Cluster, s.Addrs[0].ShellWord(),
+			phrase.When(c.HasAllowList, " on a voter, or add it to discovery.allow on each voter")))
+	case len(s.Addrs) > 0:
+		steps = append(steps, "add each replica to the seeds of the cluster")
+	}
+	return strings.Join(steps, ". Then ")
 }

@@ -93,11 +93,22 @@ func (k *check) refuseRevertWithoutPrimary() *model.Refusal {
 		Message: "a revert would delete the binary logs of " + string(k.step.Target) + ", but " + why.String()}
 }
 
+// refusePartialRevert keeps the binary logs of a server that has written since the revert was
+// planned. Its new rows would stay, and no GTID would show them.
+func (k *check) refusePartialRevert() *model.Refusal {
+	newer, isPlanned := k.ExtraOf(k.server).Subtract(k.step.Until), k.step.Kind == model.Revert && !k.step.Until.Empty()
+	if !isPlanned || !k.Primary.Fresh() || k.server.HasOpenRevert() || newer.Empty() {
+		return nil
+	}
+	return model.RefuseServer(k.step.Target, "last_copy", "%s has committed %s since the revert was planned", k.step.Target,
+		assess.ClipSet(newer)).Advising("stop the client that writes there, and repeat the command")
+}
+
 // binaryLog refuses while the primary has lost transactions, and if a repair would delete some that
 // are not saved. An operator's rejoin saves them in the step before.
 func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 	message := fmt.Sprintf("deletes the binary logs of %s", k.step.Target)
-	k.step.Limits.FormerReplicas = k.NamesOfNonReplicas(k.step.Target)
+	k.step.Limits.FormerReplicas, k.step.Limits.Judged = k.NamesOfNonReplicas(k.step.Target), k.server.Executed.Set()
 	if k.server.HasResetItsLogs() {
 		return nil, nil
 	}
@@ -106,7 +117,7 @@ func (k *check) binaryLog() (*reason.Reason, *model.Refusal) {
 			k.PrimaryAddr, phrase.Count(lost.Count(), "transaction"), holder.Addr).
 			Advising("promote a replica with `remora failover %s`", k.Snapshot.Cluster)
 	}
-	if no := k.refuseRevertWithoutPrimary(); no != nil {
+	if no := cmp.Or(k.refuseRevertWithoutPrimary(), k.refusePartialRevert()); no != nil {
 		return reason.New(message), no
 	}
 	wasAllowed := k.IsPromotionOrCommand || (k.step.Kind == model.Revert && k.server.HasOpenRevert())

@@ -3,6 +3,7 @@ package model
 import (
 	"slices"
 
+	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 )
 
@@ -58,6 +59,8 @@ type Limits struct {
 	// FormerReplicas are the names of the servers that were read without the target as a source. If it
 	// still lists one of them as its replica, that connection is dead.
 	FormerReplicas []topology.Addr
+	// Judged is what the target had executed when the guard allowed its revert.
+	Judged gtid.Set
 	// KeepsApplier is true if a stopped applier stays stopped.
 	KeepsApplier bool
 	// KeepsReceiver is true if a stopped receiver only gets its new source, and stays stopped.

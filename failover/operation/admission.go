@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/policy"
+	"github.com/remora-ha/remora/failover/model/topology"
 )
 
 // PlanAdmission returns the addition of a stranger. It keeps its data and its source, and the usual
@@ -19,6 +20,9 @@ func PlanAdmission(c *assess.Cluster, order model.Order, now time.Time) (model.O
 	op.Timeout = cmp.Or(op.Timeout, policy.Duration(defaultTimeout))
 	if other := c.Operations.Conflict(&op); other != nil {
 		return op, refuseConflict(other)
+	}
+	if c.Observed {
+		return op, new(c.RefuseObserved()).Advising("%s", c.AdviseAdmission(model.Strangers{Addrs: []topology.Addr{op.Server}}))
 	}
 	if no := cmp.Or(c.RefuseInactive(), refuseAdmission(c, &op)); no != nil {
 		return op, no

@@ -30,7 +30,7 @@ func (s *Steps) Revert(ctx context.Context, step model.Step) error {
 	progress(0, 0)
 	defer s.running.Delete(step.Target)
 	done, err := s.Servers.Revert(ctx, mysql.RevertRequest{Server: step.Target, Set: step.Until, Primary: s.primary(),
-		FormerReplicas: step.Limits.FormerReplicas, TempDir: dir, Progress: progress,
+		FormerReplicas: step.Limits.FormerReplicas, Judged: step.Limits.Judged, TempDir: dir, Progress: progress,
 		Earlier: s.lastRevert(step), Announce: step.Announce})
 	if err != nil {
 		return err

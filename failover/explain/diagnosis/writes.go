@@ -132,6 +132,9 @@ func WritesToWritable(c *assess.Cluster) model.Writes {
 		return w
 	}
 	if w := writesThroughProxies(c); w.Possible != model.WritesPossible {
+		if isIntermittent(c) {
+			w.Cause, w.Actions = phrase.Sentence(describeIntermittent(c))+" "+w.Cause, leaveIntermittent(c)
+		}
 		return w
 	}
 	return writesBeforeMeasurement(c)

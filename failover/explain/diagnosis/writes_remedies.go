@@ -215,14 +215,14 @@ func failoverActions(c *assess.Cluster) []advice.Action {
 			cost = phrase.Sentence(r.Effect) + " " + cost
 		}
 	}
-	exposure := c.ExposureOf(to.Server)
+	exposure, isFailing := c.ExposureOf(to.Server), c.IsDead(c.PrimaryAddr) || c.Symptoms.IsReplaceable || isIntermittent(c)
 	switch lacks := c.DescribeMissingDatabases(to.Addr); {
 	case lacks != nil: // so the failover is no remedy that can simply be run
 		return []advice.Action{read(missingRowsPage, to.Addr).
 			Saying("check why %s. Force a failover to it only if no application needs that data. %s", lacks, cost)}
 	case len(exposure.Doubts) > 0:
 		cost = phrase.Sentence(exposure.Doubts[0]) + " " + cost
-	case exposure.IsLossless() && len(ch.Overridden) == 0 && (c.IsDead(c.PrimaryAddr) || c.Symptoms.IsReplaceable):
+	case exposure.IsLossless() && len(ch.Overridden) == 0 && isFailing:
 		a.Cost, cost = advice.Harmless, "It has every acknowledged transaction"
 	}
 	return []advice.Action{a.Saying("%s", cost)}

@@ -155,7 +155,7 @@ var kinds = []Info{
 	{Kind: ReviewLoss, Text: "See what the record says about the loss. Then acknowledge it with `remora recovery ack`.",
 		Page: afterFailover},
 	{Kind: ReviewSaved, Page: afterFailover + "#a-diverged-server",
-		Text: "Check which of the saved transactions of SERVER the primary needs."},
+		Text: "Check which of the saved transactions of SERVER the primary needs. DETAIL"},
 	{Kind: ReviewOperation, Text: "See where the operation has stopped. Then resume or cancel it.",
 		Page: "docs/operate/rolling-restart.md#if-it-stops"},
 	{Kind: RunDoctor, IsForMany: true, Text: "Let the doctor name the setting and its correction.",

@@ -44,11 +44,16 @@ func refuseTooFewReplicas(c *assess.Cluster) *model.Refusal {
 	if len(working) >= need || (len(working) > 0 && c.MayRunAlone(working[0]) && c.MayRunAlone(c.Primary)) {
 		return nil
 	}
+	remedy := "start or add a replica. " + phrase.Capitalize(c.AdviseDegrade())
+	if outside := c.Strangers(); !outside.IsZero() {
+		remedy = fmt.Sprintf("the primary also has %s, which Remora does not count. To change that, %s", outside,
+			c.AdviseAdmission(outside))
+	}
 	return &model.Refusal{Rule: model.RuleTooFewReplicas, Subject: c.PrimaryAddr, Overridable: true,
 		Title: "The cluster has too few replicas for semi-sync",
 		Message: fmt.Sprintf("with `durability: semi_sync`, a failover needs %d working replicas without a delay, but "+
 			"the cluster has %d", need, len(working)),
-		Remedy: "start or add a replica. " + phrase.Capitalize(c.AdviseDegrade())}
+		Remedy: remedy}
 }
 
 // isForeign reports whether an address in a proxy belongs to no server of the cluster.
