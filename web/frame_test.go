@@ -30,6 +30,19 @@ func TestAdviceToForceAFailoverHasToLast(t *testing.T) {
 	}
 }
 
+func TestBackClosesADialogAndKeepsThePage(t *testing.T) {
+	p := open(t, serve(t, large(3)), "/ui/", desktop)
+	p.click("shop-0001")
+	p.click("Pause")
+	p.until("document.querySelector('dialog[open]')")
+	p.do(chromedp.KeyEvent("x")) // a browser lets a page cancel Back only after an input
+	eval[bool](p, "history.back() ?? true")
+	p.until("!document.querySelector('dialog')")
+	if path := eval[string](p, "location.pathname"); path != "/ui/clusters/shop-0001" {
+		t.Errorf("Back has left the page for %s", path)
+	}
+}
+
 func TestBackAndReloadKeepThePlace(t *testing.T) {
 	p := open(t, serve(t, large(200)), "/ui/", desktop)
 	p.until("scrollTo(0, 4000), scrollY === 4000")

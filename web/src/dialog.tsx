@@ -82,6 +82,7 @@ export function Dialog(props: Props): JSX.Element {
     if (exit === 'stop') control.current?.abort();
     if (exit === 'close') close();
   };
+  useBack(leave);
   const choose = (): void => {
     change.forget();
     setPhase({ is: 'open' });
@@ -182,6 +183,19 @@ function useModal(): { current: HTMLDialogElement | null } {
     };
   }, []);
   return element;
+}
+
+/** Back leaves the dialog, and not the page behind it. */
+function useBack(leave: () => void): void {
+  useEffect(() => {
+    const intercept = (event: NavigateEvent): void => {
+      if (event.navigationType !== 'traverse' || !event.cancelable) return;
+      event.preventDefault();
+      leave();
+    };
+    window.navigation?.addEventListener('navigate', intercept);
+    return () => window.navigation?.removeEventListener('navigate', intercept);
+  });
 }
 
 const readingTime = 1500; // a click in this time was meant for the old plan

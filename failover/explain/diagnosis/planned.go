@@ -78,8 +78,11 @@ func unplannedObstacles(c *assess.Cluster, r model.Readiness) []model.Refusal {
 // awaitWork returns the action that ends the planned work, or waits for it.
 func awaitWork(c *assess.Cluster) advice.Action {
 	for _, s := range c.Others() {
-		d := c.Downtime(s.Addr)
-		if d == nil || c.OperationOn(s.Addr) != nil {
+		d, op := c.Downtime(s.Addr), c.OperationOn(s.Addr)
+		if op != nil && op.Kind == model.UndrainServer && s.IsShownDown() {
+			return advice.StartServer.On(s.Addr).Saying("its undrain waits for that")
+		}
+		if d == nil || op != nil {
 			continue
 		}
 		if d.IsDrain() {

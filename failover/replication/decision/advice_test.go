@@ -51,6 +51,12 @@ func TestTheNextStep(t *testing.T) {
 		"a lock stops an applier": {scene.Primary("a").Replica("b", scene.Lag(time.Hour)).Replica("c").
 			With(blockedBy(model.Blockage{
 				Server: scene.At("b"), IsLocked: true, Holder: holder})), model.StateDegraded, "kill_session b:3306"},
+		"an undrain waits for a stopped server": {
+			scene.Three().Replica("d", scene.DrainedByOperator()).Kill("d").With(func(c *model.Input) {
+				c.Operations = model.Operations{{ID: "main-op2", State: model.OperationRunning,
+					Order: model.Order{Kind: model.UndrainServer, Server: scene.At("d")},
+					Tasks: []model.Task{{Server: scene.At("d"), Phase: model.PhaseStarting}}}}
+			}), model.StateMaintenance, "start_server d:3306"},
 		"all connections are in use": {scene.Three().Change("a", full), model.StateUnknown, "read a:3306"},
 		"an admin interface is slow": {scene.Three().Proxy("s2", func(p *topology.Proxy) { p.Hung = true }),
 			model.StateUnknown, "read s2, restart_proxy s2"},
