@@ -146,11 +146,11 @@ groups:
       # Priority 5 is advice, see `remora help findings`. A downtime, a pause and a drained node silence
       # their findings.
       - alert: RemoraFinding
-        expr: sum by (job, cluster, code, subject) (remora_cluster_findings{priority!="5", maintenance=""}) > 0
+        expr: sum by (job, cluster, code, subject, title) (remora_cluster_findings{priority!="5", maintenance=""}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.code }} in {{ $labels.cluster }}{{ with $labels.subject }}: {{ . }}{{ end }}"
+          summary: "{{ $labels.cluster }}: {{ or $labels.title $labels.code }}"
           description: "`remora explain {{ $labels.code }}` says what it means and what to do."
           runbook_url: https://github.com/remora-ha/remora/blob/main/docs/on-call/symptoms.md#at-3-am
 

@@ -188,13 +188,14 @@ function useModal(): { current: HTMLDialogElement | null } {
 /** Back leaves the dialog, and not the page behind it. */
 function useBack(leave: () => void): void {
   useEffect(() => {
-    const intercept = (event: NavigateEvent): void => {
+    const { navigation } = window as { navigation?: EventTarget }; // older browsers lack it
+    const intercept = (event: Event & { navigationType?: string }): void => {
       if (event.navigationType !== 'traverse' || !event.cancelable) return;
       event.preventDefault();
       leave();
     };
-    window.navigation?.addEventListener('navigate', intercept);
-    return () => window.navigation?.removeEventListener('navigate', intercept);
+    navigation?.addEventListener('navigate', intercept);
+    return () => navigation?.removeEventListener('navigate', intercept);
   });
 }
 

@@ -7556,6 +7556,8 @@ export interface components {
             silent?: boolean;
             /** @description Error is the reason why the proxy does not have the newest epoch, or has not saved it. */
             error?: string;
+            /** @description IsErrorHarmless is true if only the copy on disk is outdated, and that copy has no writer. */
+            is_error_harmless?: boolean;
             /** @description Drift are rows that somebody else changed and that the sidecar has corrected. */
             drift?: string[];
             /**
@@ -8185,6 +8187,8 @@ export interface components {
             accepts_login?: boolean;
             /** @description IsUnconnected is true if the probe could not open a TCP connection. */
             is_unconnected?: boolean;
+            /** @description IsIntermittent is true if the server has answered and timed out in turn in the last seconds. */
+            is_intermittent?: boolean;
             /**
              * @description IsShuttingDown is true if the server has answered with the error for a shutdown, and has refused
              *     each connection since.
