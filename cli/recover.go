@@ -13,7 +13,9 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -204,6 +206,19 @@ func (a *app) follow(ctx context.Context, f *fleet, id string) (model.Recovery, 
 	}
 }
 
+// describeLastWait explains why a switchover continues after its route. MySQL needs about a
+// second to start 16 appliers.
+func describeLastWait(rec *model.Recovery) string {
+	const noticeable = 250 * time.Millisecond
+	route, isRouted := xslices.Find(rec.Steps, func(s model.StepResult) bool {
+		return s.Step.Kind == model.CommitRoute && s.Error == ""
+	})
+	isWaiting := rec.Intent.Kind == model.KindSwitchover && rec.Outcome == model.InProgress
+	return phrase.When(isWaiting && isRouted && time.Since(route.Started) > noticeable,
+		"Writes are routed to %s. Remora is waiting until the proxies confirm that, and the other servers replicate from it.",
+		route.Step.Target)
+}
+
 // progress shows the new steps of a recovery.
 func (a *app) progress(rec *model.Recovery, shown map[string]bool) error {
 	if a.flags.json {
@@ -220,6 +235,10 @@ func (a *app) progress(rec *model.Recovery, shown map[string]bool) error {
 				shown[key] = true
 				viewProgress(p, rec.Intent.At, s)
 			}
+		}
+		if text := describeLastWait(rec); text != "" && !shown[text] {
+			shown[text] = true
+			p.say(2, plain, "%s", text)
 		}
 	})
 }

@@ -50,10 +50,17 @@ func collectGarbage(clusters int) {
 	}
 }
 
-// heapGrowth returns this growth in percent. With a hundred clusters, the heap has only a few
-// megabytes, and with a small growth the collector would run all the time during failovers. With
-// thousands of clusters, less than Go's default costs a third of the CPU time of a busy leader.
-func heapGrowth(clusters int) int { return min(400, max(100, 40_000/max(1, clusters))) }
+// heapGrowth returns this growth in percent.
+func heapGrowth(clusters int) int {
+	switch {
+	case clusters <= 100: // the heap is so small that the collector would run all the time during failovers
+		return 400
+	case clusters <= 400: // the leader stays below 150 MB
+		return 50
+	default: // less than Go's default costs a third of the CPU time of a busy leader
+		return 100
+	}
+}
 
 // sidecarConfig loads the file in the arguments, or else the one that the other commands use.
 func (a *app) sidecarConfig(args []string) (config.Config, error) {

@@ -67,7 +67,6 @@ func (c *Config) validateClusters(report reportFunc) {
 	for _, name := range slices.Sorted(maps.Keys(c.Clusters)) {
 		c.validateCluster(name, used, report)
 	}
-	c.seeds = used.seeds
 }
 
 // validateReferences checks that the commands and accounts of all clusters are defined, and that

@@ -26,8 +26,6 @@ type Config struct {
 	Pod topology.Pod `yaml:"-"`
 	// text is the content of the file without comments.
 	text []byte
-	// seeds has the cluster of each seed. The validation sets it.
-	seeds map[topology.Addr]string
 	// latest is shared by all copies, see [Config.Current].
 	latest *atomic.Pointer[Config]
 	trust  *trust

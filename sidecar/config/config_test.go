@@ -109,7 +109,7 @@ func TestConfigYAMLShowsTheDefaults(t *testing.T) {
 	want.Sites, want.Policy.OptionalTables = have.Sites, have.Policy.OptionalTables
 	// The file shows empty lists as [].
 	if diff := cmp.Diff(want, have, cmpopts.EquateEmpty(),
-		cmpopts.IgnoreFields(Config{}, "File", "text", "latest", "trust", "seeds")); diff != "" {
+		cmpopts.IgnoreFields(Config{}, "File", "text", "latest", "trust")); diff != "" {
 		t.Errorf("config.yaml shows other values than the defaults (-default +shown):\n%s", diff)
 	}
 }
@@ -301,7 +301,7 @@ func TestAPrintedConfigurationCanBeParsed(t *testing.T) {
 	cfg.MySQL.KeepSessionsOf, again.MySQL.KeepSessionsOf = nil, nil
 	cfg.Policy.Servers, again.Policy.Servers = nil, nil
 	cfg.Clusters, again.Clusters = nil, nil
-	if diff := cmp.Diff(cfg, again, cmpopts.IgnoreFields(Config{}, "text", "latest", "trust", "seeds")); diff != "" {
+	if diff := cmp.Diff(cfg, again, cmpopts.IgnoreFields(Config{}, "text", "latest", "trust")); diff != "" {
 		t.Error(diff)
 	}
 }

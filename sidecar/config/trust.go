@@ -74,7 +74,12 @@ func (t *trust) find(a topology.Addr) (keys []policy.ServerKey, ok bool) {
 
 // FileLists reports whether a server is a seed in this node's file, or matches discovery.allow.
 func (c *Config) FileLists(a topology.Addr) bool {
-	return c.seeds[a] != "" || c.Discovery.Names(a)
+	for cluster := range c.Clusters {
+		if c.HasSeed(cluster, a) {
+			return true
+		}
+	}
+	return c.Discovery.Names(a)
 }
 
 // Lists reports whether a server may receive passwords.

@@ -61,6 +61,8 @@ type Controller struct {
 	replicatesSince map[topology.Addr]time.Time
 	// unstoredShutdown replaces that of the ledger until `remora fleet upgrade`.
 	unstoredShutdown atomic.Pointer[model.Shutdown]
+	// testedAt is when the tests for the present request of a switchover have ended.
+	testedAt atomic.Pointer[time.Time]
 	// failedChecks are the reasons against the last attempt of manageWhenReady.
 	failedChecks atomic.Pointer[[]model.Refusal]
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -20,7 +21,7 @@ import (
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
 	if r.Kind == model.KindSwitchover {
-		ctl.tables.compareNow(ctx)
+		ctl.checkServers(ctx)
 	}
 	if err := ctl.refuseOtherPlan(r); err != nil {
 		return reply, err
@@ -29,6 +30,26 @@ func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (repl
 		return ctl.switchOverAfterCatchUp(ctx, r)
 	}
 	return ctl.prepareAndDecide(ctx, r)
+}
+
+// checkServers compares the tables and tests the servers at the same time. The requests during a
+// catch-up leave the tests to the last one.
+func (ctl *Controller) checkServers(ctx context.Context) {
+	var checks sync.WaitGroup
+	checks.Go(func() { ctl.tables.compareNow(ctx) })
+	if ctl.catchUp.current() == nil {
+		ctl.Tests.TestNow(ctx, ctl.cluster)
+		ctl.testedAt.Store(new(time.Now()))
+	}
+	checks.Wait()
+}
+
+// testUnlessChecked tests the servers, unless checkServers has just done so for this request.
+func (ctl *Controller) testUnlessChecked(ctx context.Context) {
+	const validity = 500 * time.Millisecond
+	if at := ctl.testedAt.Swap(nil); at == nil || time.Since(*at) > validity {
+		ctl.Tests.TestNow(ctx, ctl.cluster)
+	}
 }
 
 func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
@@ -105,7 +126,7 @@ func (ctl *Controller) decideInTurn(ctx context.Context, r api.RecoveryRequest,
 		awaitClients = ctl.preparer.WatchClients(ctx, cl.Route.Writer)
 	}
 	// Read everything again, because the views may be one probe interval old.
-	ctl.Tests.TestNow(ctx, ctl.cluster)
+	ctl.testUnlessChecked(ctx)
 	c, unread := ctl.readAll(ctx, &r.Request)
 	awaitClients()
 	if ctl.hasEnded() { // all sidecars would seem silent, because they report to the next leader

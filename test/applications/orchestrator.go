@@ -77,8 +77,8 @@ func (o *orchestrator) ask(ctx context.Context, path string) error {
 	return err
 }
 
-// awaitable also ends what a failover has left, as an operator would.
-func (o *orchestrator) awaitable(ctx context.Context, primary *lab.Server) error {
+// knowsRoles also ends what a failover has left, as an operator would.
+func (o *orchestrator) knowsRoles(ctx context.Context, primary *lab.Server) error {
 	if time.Since(o.startedAt) < orchestratorWarmUp {
 		return errors.New("it has just started")
 	}

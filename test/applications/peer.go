@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -43,8 +44,8 @@ type Peer struct {
 
 // tool is what differs between the peers.
 type tool interface {
-	// awaitable returns an error until the tool could replace the primary.
-	awaitable(ctx context.Context, primary *lab.Server) error
+	// knowsRoles returns an error until the tool could replace the primary.
+	knowsRoles(ctx context.Context, primary *lab.Server) error
 	// switchOver returns the duration of its request.
 	switchOver(ctx context.Context, from *lab.Server) (time.Duration, error)
 }
@@ -75,10 +76,12 @@ func newPeer(ctx context.Context, l *lab.Lab, opts PeerOptions) (p *Peer, err er
 			spec.Hosts = slices.Repeat(network.Hosts[:1], len(spec.Hosts))
 		}
 	}
-	if p.db, err = l.Topology(ctx, spec); err != nil {
+	p.db, err = l.Topology(ctx, spec)
+	if err != nil {
 		return nil, err
 	}
-	if p.api, err = l.Addr(); err != nil {
+	p.api, err = l.Addr()
+	if err != nil {
 		return nil, err
 	}
 	return p, p.startProxy(ctx, l)
@@ -181,7 +184,7 @@ func (p *Peer) CaughtUp(ctx context.Context) error {
 		}
 	}
 	return lab.Eventually(ctx, "the tool to know the roles", 200*time.Millisecond, func() (bool, string) {
-		err := p.tool.awaitable(ctx, primary)
+		err := p.tool.knowsRoles(ctx, primary)
 		return err == nil, fmt.Sprint(err)
 	})
 }
@@ -217,14 +220,30 @@ func (p *Peer) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server)
 	if _, err := load.First(bounded, time.Now()); err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error {
-		now, err := p.Primary(ctx)
-		if err != nil {
+	return p.rebuildStrays, from.Kill()
+}
+
+// rebuildStrays rebuilds each server that does not replicate from the primary. orchestrator can
+// leave a replica with an error.
+func (p *Peer) rebuildStrays(ctx context.Context) error {
+	const endOfRecovery = time.Second
+	async.Sleep(ctx, endOfRecovery)
+	primary, err := p.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range p.db.Servers {
+		r, err := s.Replica(ctx)
+		isReplica := err == nil && r != nil && r.SourcePort == primary.Port
+		if s == primary || (isReplica && r.IO == "Yes" && r.SQL == "Yes") {
+			continue
+		}
+		if err := s.Renew(ctx); err != nil {
 			return err
 		}
-		if err := from.Renew(ctx); err != nil {
+		if err := s.Replicate(ctx, primary, 0); err != nil {
 			return err
 		}
-		return from.Replicate(ctx, now, 0)
-	}, from.Kill()
+	}
+	return nil
 }

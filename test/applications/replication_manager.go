@@ -68,7 +68,7 @@ func (m replicationManager) writeConfig(dir string) error {
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "config.toml"), []byte(text.String()), 0o600))
 }
 
-func (m replicationManager) awaitable(ctx context.Context, primary *lab.Server) error {
+func (m replicationManager) knowsRoles(ctx context.Context, primary *lab.Server) error {
 	for _, s := range m.db.Servers {
 		role := "slave"
 		if s == primary {

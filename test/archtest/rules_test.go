@@ -222,7 +222,7 @@ var rules = []rule{
 	{pkg: "sidecar/checkup",
 		imports: model + "api api/diagnostics doctor httpapi/peer internal/async internal/process mysql/session raft/consensus " +
 			"raft/ledger sidecar/config sidecar/disk sidecar/external sidecar/leader sidecar/member sidecar/monitor " +
-			"sidecar/preflight"},
+			"sidecar/preflight internal/sample"},
 	{pkg: "sidecar/offline",
 		imports: model + "api api/diagnostics doctor failover/assess failover/explain/diagnosis failover/kind internal/async " +
 			"internal/host mysql mysql/probe mysql/session proxysql raft/consensus raft/ledger sidecar/checkup " +

@@ -24,7 +24,9 @@ func intermittentObservers(s *assess.Server) (nodes []string) {
 // evidence then points to that server, and not to the sidecars.
 func isIntermittent(c *assess.Cluster) bool {
 	isLostByMost := func(s *assess.Server) bool { return len(intermittentObservers(s)) > len(c.Snapshot.Observers)/2 }
-	if c.Primary == nil || !isLostByMost(c.Primary) || c.IsDead(c.PrimaryAddr) {
+	// A MySQL replica answers no probe while it starts its appliers.
+	wasReplicaLately := c.Snapshot.TakenAt.Sub(c.Snapshot.Route.Began()) < topology.IntermittentWithin
+	if c.Primary == nil || wasReplicaLately || !isLostByMost(c.Primary) || c.IsDead(c.PrimaryAddr) {
 		return false
 	}
 	return slices.ContainsFunc(c.Others(), func(s *assess.Server) bool { return s.Fresh() && !isLostByMost(s) })

@@ -61,6 +61,8 @@ func TestWrites(t *testing.T) {
 			"read a:3306"},
 		"all nodes lose the primary in turn": {timingOut(three().Unreachable("a", "s2"), true), model.WritesUnknown,
 			"answers s1, s2 and s3 only at times", "read a:3306, failover b:3306"},
+		"a new primary has timed out as a replica": {timingOut(three(), true).
+			With(func(c *model.Input) { c.Snapshot.Route.Since = scene.Noon.Add(-time.Second) }), model.WritesPossible, "", ""},
 		"the thread pool is blocked": {timingOut(three().Unreachable("a", "s1", "s2", "s3"), false), model.WritesUnknown,
 			"accepts connections but answers none", "read a:3306"},
 		"it only lacks a replica": {three().Unreachable("b", "s2"), model.WritesPossible, "", ""},

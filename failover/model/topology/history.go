@@ -37,8 +37,8 @@ type History struct {
 	losses    [2]time.Time
 }
 
-// intermittentWithin is the time in which two separate timeouts make a server intermittent.
-const intermittentWithin = 20 * time.Second
+// IntermittentWithin is the time in which two separate timeouts make a server intermittent.
+const IntermittentWithin = 20 * time.Second
 
 // shortestBoot is less than any host needs to restart.
 const shortestBoot = 5 * time.Second
@@ -59,7 +59,7 @@ func (h *History) NoteReach(v *View) {
 	if v.Reach == TimedOut && h.lastReach == Answered {
 		h.losses = [2]time.Time{v.At, h.losses[0]}
 	}
-	h.lastReach, v.IsIntermittent = v.Reach, v.At.Sub(h.losses[1]) < intermittentWithin
+	h.lastReach, v.IsIntermittent = v.Reach, v.At.Sub(h.losses[1]) < IntermittentWithin
 	switch {
 	case v.Reach == TimedOut:
 		h.hostSeen = time.Time{}

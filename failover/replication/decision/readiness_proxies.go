@@ -46,7 +46,8 @@ func (x *preflight) tryAgents() {
 // obstaclesIn returns why a proxy whose sidecar reports would not write to the future primary.
 func (x *preflight) obstaclesIn(p *topology.Proxy) (list []model.Refusal) {
 	isLeftBehind := p.RoutesNothing() || (p.OutlastsLease && p.Hung)
-	if !isLeftBehind && (p.Conflict != "" || p.LoginRefused || (p.Error != "" && !p.IsErrorHarmless)) {
+	hasFailed := p.Error != "" && !p.IsErrorHarmless
+	if !isLeftBehind && (p.Conflict != "" || p.LoginRefused || hasFailed) {
 		list = append(list, *model.Refuse("preflight", "Remora cannot update ProxySQL on %s: %s", p.Node,
 			cmp.Or(p.Conflict, p.Error)).Advising("see the findings of that node"))
 	}
