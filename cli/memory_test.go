@@ -14,7 +14,7 @@ func TestHeapGrowthDependsOnClustersUnlessGOGCIsSet(t *testing.T) {
 		clusters, want int
 	}{
 		{"", 1, 400},
-		{"", 400, 100},
+		{"", 400, 40},
 		{"", 3000, 100},
 		{"200", 3000, before},
 	} {

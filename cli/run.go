@@ -56,7 +56,7 @@ func heapGrowth(clusters int) int {
 	case clusters <= 100: // the heap is so small that the collector would run all the time during failovers
 		return 400
 	case clusters <= 400: // the leader stays below 150 MB
-		return 50
+		return 40
 	default: // less than Go's default costs a third of the CPU time of a busy leader
 		return 100
 	}

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/test/fleet"
 	"github.com/remora-ha/remora/test/lab"
 )
@@ -227,7 +226,10 @@ func (p *Peer) Fail(ctx context.Context, load *lab.Load, fault func(*lab.Server)
 // leave a replica with an error.
 func (p *Peer) rebuildStrays(ctx context.Context) error {
 	const endOfRecovery = time.Second
-	async.Sleep(ctx, endOfRecovery)
+	select {
+	case <-time.After(endOfRecovery):
+	case <-ctx.Done():
+	}
 	primary, err := p.Primary(ctx)
 	if err != nil {
 		return err

@@ -68,6 +68,10 @@ func (r *Run) start(ctx context.Context, l *lab.Lab, opts fleet.Options) (*stage
 	defer cancel()
 	opts.StandIn, opts.Unencrypted, opts.Binary = r.StandIn, r.Unencrypted, r.Binary
 	opts.Topology.Server.Flavor = r.Flavor
+	if r.Binary != "" && opts.Variables == nil { // 2909f6cf cannot set them in ProxySQL 3.0.14
+		opts.Variables = map[string]string{"mysql-query_retries_on_failure": "0",
+			"mysql-kill_backend_connection_when_disconnect": "false"}
+	}
 	f, err := fleet.Start(ctx, l, opts)
 	if err != nil {
 		return nil, err
