@@ -85,7 +85,8 @@ func (c contest) run(ctx context.Context, r *Run) error {
 	return err
 }
 
-// playPeer gives each kind of event new servers, so that the others are measured if one fails.
+// playPeer gives each fault new servers, because a peer can leave them in a state that ends the
+// measurement.
 func (c contest) playPeer(ctx context.Context, r *Run, name, program string,
 	start func(context.Context, *lab.Lab, applications.PeerOptions) (*applications.Peer, error)) {
 	if program == "" {
@@ -95,7 +96,15 @@ func (c contest) playPeer(ctx context.Context, r *Run, name, program string,
 	opts := applications.PeerOptions{Program: program, Servers: c.options().Topology, IsIsolated: !c.hasWebsites,
 		RoundTrip: c.roundTrip}
 	opts.Servers.Server.Flavor = r.Flavor
+	var events []event
 	for _, e := range xslices.Filter(c.events, func(e event) bool { return !e.needsRemora }) {
+		labs := 1
+		if e.fault != nil {
+			labs, e.mostRounds = min(r.N, cmp.Or(e.mostRounds, r.N)), 1
+		}
+		events = append(events, slices.Repeat([]event{e}, labs)...)
+	}
+	for _, e := range events {
 		c.events = []event{e}
 		err := r.InLab(ctx, func(ctx context.Context, l *lab.Lab) error {
 			starting, cancel := context.WithTimeout(ctx, peerRoundLimit)
