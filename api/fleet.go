@@ -135,12 +135,13 @@ type ProxyState string
 
 // The states of a proxy. The worst state of all clusters counts.
 const (
-	ProxyCurrent ProxyState = "current"
-	ProxyBehind  ProxyState = "behind"
-	ProxyOpen    ProxyState = "open"   // without a leader: it sends writes to the last known primaries
-	ProxyFenced  ProxyState = "fenced" // without a leader: it blocks the writes of some cluster
-	ProxyUnknown ProxyState = "unknown"
-	ProxyNone    ProxyState = "none" // the node is a witness
+	ProxyCurrent  ProxyState = "current"
+	ProxyApplying ProxyState = "applying" // a route is too new for the proxy to be late
+	ProxyBehind   ProxyState = "behind"
+	ProxyOpen     ProxyState = "open"   // without a leader: it sends writes to the last known primaries
+	ProxyFenced   ProxyState = "fenced" // without a leader: it blocks the writes of some cluster
+	ProxyUnknown  ProxyState = "unknown"
+	ProxyNone     ProxyState = "none" // the node is a witness
 )
 
 // CompareRows sorts the most severe cluster first.

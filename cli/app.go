@@ -165,8 +165,7 @@ func viewRefusedRequest(p *page, message string, reasons []model.Refusal) {
 
 // isRefusal finds the refusal in an error; nil if there is none.
 func isRefusal(err error) *api.Error {
-	var e *api.Error
-	if errors.As(err, &e) && e.Status == http.StatusConflict {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusConflict {
 		return e
 	}
 	return nil
@@ -217,7 +216,7 @@ To begin, run ` + "`remora init`" + `. The documentation is at ` + documentation
 		}
 		root.AddCommand(g.commands...)
 	}
-	root.AddCommand(a.versionCommand(), exitCodesTopic())
+	root.AddCommand(a.versionCommand(), &cobra.Command{Use: "exit-codes", Short: "Exit codes", Long: exitHelp})
 	root.AddCommand(a.catalogueTopics()...)
 	addShortHelp(root)
 	a.addCompletion(root)
@@ -251,12 +250,7 @@ func shortenDefaults(c *cobra.Command) {
 
 // takes checks the number of arguments. Names in brackets are optional.
 func takes(names ...string) cobra.PositionalArgs {
-	least := 0
-	for _, n := range names {
-		if !strings.HasPrefix(n, "[") {
-			least++
-		}
-	}
+	least := len(xslices.Filter(names, func(n string) bool { return !strings.HasPrefix(n, "[") }))
 	return func(c *cobra.Command, args []string) error {
 		if i := slices.Index(args, ""); i >= 0 && i < least { // usually a shell variable that is not set
 			return fmt.Errorf("%s is empty\nusage: %s", names[i], c.UseLine())

@@ -244,18 +244,14 @@ func (e *unansweredError) next() string {
 		return e.advice
 	}
 	for _, t := range e.attempts {
-		var (
-			answer  *api.Error
-			unknown x509.UnknownAuthorityError
-		)
-		if errors.As(t.err, &unknown) {
+		if _, ok := errors.AsType[x509.UnknownAuthorityError](t.err); ok {
 			return "a sidecar uses a different secret or CA: run `remora secret ca` on that sidecar's host, save the " +
 				"output to a file on this host, and set REMORA_CA to that file"
 		}
 		if isHalted(t.err) {
 			return "run `remora config check` on that node, and see docs/on-call/emergency.md#a-node-cannot-read-its-data"
 		}
-		if errors.As(t.err, &answer) {
+		if _, ok := errors.AsType[*api.Error](t.err); ok {
 			return "the sidecars may be electing a leader: try again, or run `remora status`"
 		}
 	}

@@ -81,8 +81,7 @@ func withAdvice(err error, file string, secretsError error) error {
 
 // secretError shortens the error if the user has no permission to read the secret or a certificate.
 func secretError(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) && errors.Is(err, fs.ErrPermission) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("you cannot read %s", path.Path)
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *app) eventsCommand() *cobra.Command {
@@ -29,9 +30,7 @@ their steps, and operator actions. With --audit, it lists only operator actions.
   remora events --cluster 'orders*' --kind recovery_started,recovery_ended
   remora events --audit --limit 500`, Args: takes(),
 		RunE: a.online(func(ctx context.Context, f *fleet, _ []string) error {
-			for _, k := range kinds {
-				q.Kinds = append(q.Kinds, event.Kind(k))
-			}
+			q.Kinds = xslices.Map(kinds, func(k string) event.Kind { return event.Kind(k) })
 			reply, err := f.ask("events").Events(ctx, q)
 			if err != nil {
 				return err

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"errors"
-
-	"github.com/spf13/cobra"
 )
 
 // The exit codes; exitHelp explains them.
@@ -43,10 +41,6 @@ const exitHelp = `All commands use these exit codes:
   7  For ` + "`remora status`" + `: clients can write, but a cluster is not ready for a failover,
      or is a standby that needs a rebuild.
   8  A long operation has failed, is paused, or was cancelled. The output shows the next step.`
-
-func exitCodesTopic() *cobra.Command {
-	return &cobra.Command{Use: "exit-codes", Short: "Exit codes", Long: exitHelp}
-}
 
 // codedError is an error with an exit code. err is nil if the output already contains the error.
 type codedError struct {

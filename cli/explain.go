@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/explain/diagnosis"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // entry explains the code of a finding, a check or a refusal.
@@ -67,11 +68,8 @@ func checkEntries() (list []entry) {
 }
 
 // refusalEntries explain the rules of refusals.
-func refusalEntries() (list []entry) {
-	for _, r := range catalogue.Rules() {
-		list = append(list, entry{Code: r.Rule, Forced: r.IsWaivable}.about(r))
-	}
-	return list
+func refusalEntries() []entry {
+	return xslices.Map(catalogue.Rules(), func(r model.Problem) entry { return entry{Code: r.Rule, Forced: r.IsWaivable}.about(r) })
 }
 
 // catalogueTopics are the help topics that list entries.
@@ -86,7 +84,8 @@ func (a *app) catalogueTopics() []*cobra.Command {
 func (a *app) catalogueTopic(name, short string, entries func() []entry) *cobra.Command {
 	c := &cobra.Command{Use: name, Short: short}
 	c.SetHelpFunc(func(c *cobra.Command, _ []string) {
-		if err := a.giveEntries(entries()); err != nil {
+		list := entries()
+		if err := a.give(list, func(p *page) { viewEntries(p, list) }); err != nil {
 			c.PrintErrln(err)
 		}
 	})
@@ -115,10 +114,6 @@ func (a *app) explainCommand() *cobra.Command {
 			})
 		},
 	}
-}
-
-func (a *app) giveEntries(list []entry) error {
-	return a.give(list, func(p *page) { viewEntries(p, list) })
 }
 
 // terminalWidth returns the columns of the terminal; 0 if stdout is no terminal.

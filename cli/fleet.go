@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -54,10 +55,7 @@ NODE's disk is not responding, or if NODE cannot reach a server that other sidec
 reach. If the current leader develops one of these problems, it hands over leadership
 automatically.`, Args: takes("[NODE]"),
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			q := api.LeaderRequest{By: a.user()}
-			if len(args) > 0 {
-				q.To = args[0]
-			}
+			q := api.LeaderRequest{To: strings.Join(args, ""), By: a.user()}
 			r, err := api.TransferLeadership.Send(ctx, f.askOnce("transfer leadership",
 				"the transfer may have succeeded; check with `remora fleet leader`"), q)
 			switch {

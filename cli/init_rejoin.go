@@ -30,16 +30,8 @@ func (a *app) askForRejoin(ctx context.Context, flag string, found *setup.Cluste
 		return "", nil
 	}
 	_, _ = fmt.Fprintln(a.err, rejoinChoices)
-	for {
-		answer, err := a.askFor(ctx, "rejoin", "Rejoin", string(policy.RejoinAuto))
-		if err != nil {
-			return "", err
-		}
-		if err = checkRejoin(answer, found); err == nil {
-			return answer, nil
-		}
-		a.warn("%v", err)
-	}
+	check := func(mode string) error { return checkRejoin(mode, found) }
+	return a.askUntilValid(ctx, "rejoin", "Rejoin", string(policy.RejoinAuto), check)
 }
 
 func checkRejoin(mode string, found *setup.Cluster) error {

@@ -120,9 +120,8 @@ func leaderless(answers []nodeAnswer) (s api.Status, ok bool) {
 		for _, a := range answers {
 			switch {
 			case a.err == nil && a.status.Node == n.Name:
-				own := slices.IndexFunc(a.status.Nodes, func(x api.NodeStatus) bool { return x.Name == n.Name })
-				if own >= 0 {
-					*n = a.status.Nodes[own]
+				if own, ok := xslices.Find(a.status.Nodes, func(x api.NodeStatus) bool { return x.Name == n.Name }); ok {
+					*n = own
 				}
 			case a.err != nil && a.node == n.API:
 				n.Error = shortError(a.err)

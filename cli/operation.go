@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 const (
@@ -188,12 +189,7 @@ func phases(op *model.Operation) string {
 // progressWords describes what an operation does now. For several servers, it begins with their
 // count.
 func progressWords(op *model.Operation) string {
-	done := 0
-	for _, t := range op.Tasks {
-		if t.Phase == model.PhaseDone {
-			done++
-		}
-	}
+	done := len(xslices.Filter(op.Tasks, func(t model.Task) bool { return t.Phase == model.PhaseDone }))
 	return phrase.When(len(op.Tasks) > 1, "[%d of %d done] ", done, len(op.Tasks)) +
 		cmp.Or(op.Progress.String(), op.Message, string(op.State))
 }

@@ -204,8 +204,7 @@ func (a *app) askFleet(ctx context.Context, plan *overridePlan) (refusal *reason
 		f.timeout = min(f.timeout, 2*time.Second)
 		s, err = clusterStatus(ctx, f, plan.Cluster)
 	}
-	var unanswered *unansweredError
-	if err != nil && !errors.As(err, &unanswered) {
+	if _, isUnanswered := errors.AsType[*unansweredError](err); err != nil && !isUnanswered {
 		plan.Warnings = append(plan.Warnings, fmt.Sprintf("A leader may be running, but Remora could not query the "+
 			"sidecars to check: %v",
 			err))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *app) recoveryCommand() *cobra.Command {
@@ -48,11 +49,7 @@ steps. Give its ID, such as main-16, or a prefix of the ID.`,
 			return takes("ID")(c, args)
 		},
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
-			list, err := f.ask("recoveries").Recoveries(ctx)
-			if err != nil {
-				return err
-			}
-			r, err := findRecovery(list, args[0])
+			r, err := findRecovery(ctx, f, args[0])
 			if err != nil {
 				return err
 			}
@@ -91,7 +88,11 @@ type recoveryOutput struct {
 
 // findRecovery returns the recovery with an ID. It accepts the ID of the recovery, the start of
 // this ID if it is unique, or the ID of the request.
-func findRecovery(list []model.Recovery, id string) (model.Recovery, error) {
+func findRecovery(ctx context.Context, f *fleet, id string) (model.Recovery, error) {
+	list, err := f.ask("recoveries").Recoveries(ctx)
+	if err != nil {
+		return model.Recovery{}, err
+	}
 	var found []model.Recovery
 	for _, r := range list {
 		if r.Intent.Is(id) {
@@ -107,10 +108,7 @@ func findRecovery(list []model.Recovery, id string) (model.Recovery, error) {
 	case 0:
 		return model.Recovery{}, fmt.Errorf("recovery %q does not exist\nrun `remora recovery list` for a list", id)
 	}
-	var ids []string
-	for _, r := range found[:min(len(found), 10)] {
-		ids = append(ids, r.Intent.ID)
-	}
+	ids := xslices.Map(found[:min(len(found), 10)], func(r model.Recovery) string { return r.Intent.ID })
 	slices.Sort(ids)
 	return model.Recovery{}, errors.New("several recovery IDs start with " + id + ": " + strings.Join(ids, ", "))
 }
@@ -129,11 +127,7 @@ Warning: if the current primary is dead, this command can trigger a failover imm
 		RunE: a.online(func(ctx context.Context, f *fleet, args []string) error {
 			r, which := api.AcknowledgeRequest{By: a.user(), Comment: comment}, "all recoveries"
 			if len(args) == 2 {
-				list, err := f.ask("recoveries").Recoveries(ctx)
-				if err != nil {
-					return err
-				}
-				rec, err := findRecovery(list, args[1])
+				rec, err := findRecovery(ctx, f, args[1])
 				if err != nil {
 					return err
 				}

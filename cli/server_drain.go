@@ -78,10 +78,7 @@ func (a *app) withDowntimeOnly(c *cobra.Command, o *orderOptions, period *time.D
 }
 
 func downtimeOf(c *api.ClusterStatus, a topology.Addr) *model.Downtime {
-	if d, ok := xslices.Find(c.Downtimes, func(d model.Downtime) bool { return d.Server == a }); ok {
-		return &d
-	}
-	return nil
+	return xslices.FindPointer(c.Downtimes, func(d *model.Downtime) bool { return d.Server == a })
 }
 
 func describeDowntime(p *page, d *model.Downtime, now time.Time) string {

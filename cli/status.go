@@ -11,6 +11,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -81,11 +82,7 @@ func clusterStatus(ctx context.Context, f *fleet, name ...string) (api.Status, e
 var errNoClusters = errors.New("the fleet has no clusters; add them with `remora cluster add` or `remora config apply`")
 
 func clusterNames(s *api.Status) []string {
-	names := make([]string, len(s.Clusters))
-	for i := range s.Clusters {
-		names[i] = s.Clusters[i].Name
-	}
-	return names
+	return xslices.Map(s.Clusters, func(c api.ClusterStatus) string { return c.Name })
 }
 
 // clusterOf returns the cluster in the arguments, or else the only cluster of the fleet.

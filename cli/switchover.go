@@ -146,7 +146,7 @@ func (a *app) confirmForced(cluster string, reply *api.RecoveryReply, q *api.Rec
 		}
 	}
 	if !would {
-		return exitIf(!would, exitRefused)
+		return exit(exitRefused)
 	}
 	q.Confirmed = []string{} // the situation can change after the dry run
 	for _, r := range reply.Decision.Overridden {

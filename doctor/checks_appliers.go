@@ -9,7 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/phrase"
 )
 
-// checkAppliers advises the settings that docs/internals/benchmarks.md has measured.
+// checkAppliers advises the settings that `make bench WHAT=busy-kill-advised` measures.
 func checkAppliers(_ *Cluster, s *Server, add adder) {
 	name, text, isKnown := s.either("replica_parallel_workers", "slave_parallel_threads", "slave_parallel_workers")
 	workers, _ := strconv.Atoi(text)

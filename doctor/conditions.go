@@ -147,10 +147,7 @@ func (check *Check) report(c *Cluster, r model.Risk, add adder) {
 }
 
 func (c *Cluster) server(a topology.Addr) *Server {
-	if n := slices.IndexFunc(c.Servers, func(s Server) bool { return s.Addr == a }); n >= 0 {
-		return &c.Servers[n]
-	}
-	return nil
+	return xslices.FindPointer(c.Servers, func(s *Server) bool { return s.Addr == a })
 }
 
 func quoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }

@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Facts is the input of [Examine]: everything that a sidecar has collected from nodes and servers.
@@ -302,12 +303,7 @@ func (c *Cluster) primary(s *Server) bool { return s.Addr == c.Writer }
 
 // writer returns the routed writer; nil if it is unknown or was not read.
 func (c *Cluster) writer() *Server {
-	for i := range c.Servers {
-		if s := &c.Servers[i]; c.primary(s) && s.read() {
-			return s
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Servers, func(s *Server) bool { return c.primary(s) && s.read() })
 }
 
 // read reports whether the state of the server was read.

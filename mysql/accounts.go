@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/doctor"
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
@@ -60,9 +61,7 @@ func (a *actor) names(ctx context.Context, query string, limit int) (names []str
 	if err != nil || len(rows) > limit {
 		return nil
 	}
-	for _, row := range rows {
-		names = append(names, strings.Clone(row["name"]))
-	}
+	names = xslices.Map(rows, func(row sqltext.Row) string { return strings.Clone(row["name"]) })
 	slices.Sort(names)
 	return names
 }

@@ -20,12 +20,9 @@ const lockingTransactions = "SELECT trx_mysql_thread_id AS id FROM information_s
 	" WHERE trx_rows_modified > 0 OR trx_rows_locked > 0"
 
 // sessionIDs returns the column `id` of a query; nothing if it fails.
-func sessionIDs(ctx context.Context, s *session.Session, query string) (ids []uint64) {
+func sessionIDs(ctx context.Context, s *session.Session, query string) []uint64 {
 	rows, _ := s.QueryOne(ctx, query) // without an answer there is no evidence
-	for _, row := range rows {
-		ids = append(ids, uint64(row.Integer("id")))
-	}
-	return ids
+	return xslices.Map(rows, func(row sqltext.Row) uint64 { return uint64(row.Integer("id")) })
 }
 
 // blockers returns those of the sessions that the server names as the reason why the step waits.

@@ -110,18 +110,28 @@ func (s *Servers) AwaitShortTransactions(ctx context.Context, addr topology.Addr
 // of them that execute no statement.
 func (s *Servers) OpenTransactions(ctx context.Context, addr topology.Addr) (open []uint64, idle int, err error) {
 	err = s.as(ctx, "read transactions", addr, func(ctx context.Context, a *actor) error {
+		began := time.Now()
 		sessions, err := a.working(ctx)
+		took := time.Since(began)
 		for _, p := range sessions {
 			if p.open && p.isWorking() {
 				open = append(open, p.id)
 			}
-			if p.open && p.command == "Sleep" {
+			if p.isIdleInTransaction(took) {
 				idle++
 			}
 		}
 		return err
 	})
 	return open, idle, err
+}
+
+// isIdleInTransaction judges a session from a reading that took some time. The server lists the
+// transactions before the sessions. So a single statement that ends between the two also looks
+// like an idle transaction, but one that has rested only for a moment.
+func (p process) isIdleInTransaction(took time.Duration) bool {
+	const longestGap = 20 * time.Millisecond // the rest of a longer reading is probably the network
+	return p.open && p.command == "Sleep" && p.sinceAtMost > min(took, longestGap)
 }
 
 // isWorking reports whether a session has a transaction or executes a statement, except a read that

@@ -137,3 +137,32 @@ func TestDrainedProxiesDoNotShortenATransaction(t *testing.T) {
 		t.Errorf("the transaction was ended after %s", took)
 	}
 }
+
+func TestASingleStatementIsNoIdleTransaction(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		rested, took time.Duration
+		want         bool
+	}{
+		"it ended during the reading":       {rested: ms, took: 3 * ms},
+		"it rested before the reading":      {rested: 4 * ms, took: 3 * ms, want: true},
+		"a slow network hides no long rest": {rested: 25 * ms, took: 100 * ms, want: true},
+	} {
+		if got := (process{open: true, command: "Sleep", sinceAtMost: c.rested}).isIdleInTransaction(c.took); got != c.want {
+			t.Errorf("%s: idle in a transaction is %t", name, got)
+		}
+	}
+}
+
+func TestOnlyASessionWithATransactionIsIdleInIt(t *testing.T) {
+	primary := startReplication(t, lab.Spec{Servers: 1}).Primary()
+	s := servers(t, testConfig())
+	single, open := sessionOf(t, primary, lab.AppUser), sessionOf(t, primary, lab.AppUser)
+	do(t, single, "INSERT INTO lab.writes VALUES (1, 1)")
+	do(t, open, "BEGIN")
+	do(t, open, "INSERT INTO lab.writes VALUES (2, 1)")
+	eventually(t, "one idle transaction", func() (bool, string) {
+		_, idle, err := s.OpenTransactions(testContext(t), addr(primary))
+		return idle == 1, fmt.Sprint(idle, err)
+	})
+}

@@ -114,6 +114,9 @@ func (a *actor) follow(ctx context.Context, step model.Step) error {
 	if !step.Position.IsZero() {
 		return a.repointByPosition(ctx, r, step)
 	}
+	if endsSemiSyncSlowly(r, step.SemiSync) {
+		return a.acknowledgeFirst(ctx, r, step)
+	}
 	if err := a.setSource(ctx, r, step); err != nil {
 		return err
 	}

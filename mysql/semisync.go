@@ -51,6 +51,28 @@ func (a *actor) semiSync(r *dialect.Reading, plan *model.SemiSyncPlan) (sqltext.
 	return st, nil
 }
 
+// endsSemiSyncSlowly reports whether a plan turns the source side of MySQL off. That statement
+// waits up to a second for the thread that receives acknowledgements, and no thread can start
+// meanwhile.
+func endsSemiSyncSlowly(r *dialect.Reading, plan *model.SemiSyncPlan) bool {
+	return !r.IsMariaDB() && r.State.SemiSync.SourceEnabled && plan != nil && !plan.Source
+}
+
+// acknowledgeFirst makes an old primary a replica, and only then turns its source side off. So it
+// acknowledges the commits of the new primary in that time. Until then, its applier waits.
+func (a *actor) acknowledgeFirst(ctx context.Context, r *dialect.Reading, step model.Step) error {
+	first := step
+	first.SemiSync = &model.SemiSyncPlan{Source: true, Replica: step.SemiSync.Replica}
+	if err := a.setSource(ctx, r, first); err != nil {
+		return err
+	}
+	receiveErr := a.receives(ctx, first) // the receiver may still connect later
+	if err := cmp.Or(a.setSemiSync(ctx, r, step.SemiSync), receiveErr); err != nil {
+		return err
+	}
+	return a.receives(ctx, step)
+}
+
 // checkSemiSync compares the state of a server with the plan.
 func (a *actor) checkSemiSync(r *dialect.Reading, plan *model.SemiSyncPlan) error {
 	if unmet := plan.Unmet(r.State); unmet != nil {

@@ -332,3 +332,34 @@ func TestAnOldPrimaryKeepsNoConnectionOfItsReplicas(t *testing.T) {
 
 	eventually(t, "no semi-sync client", func() (bool, string) { return look(t, old).SemiSync.Clients == 0, "" })
 }
+
+// With two servers, clients of the new primary wait for the old one.
+func TestAnOldPrimaryAcknowledgesBeforeItsSourceSideEnds(t *testing.T) {
+	only(t, lab.MySQL, "MariaDB turns the source side off at once")
+	top := bare(t, 2)
+	ctx, s := testContext(t), servers(t, relayConfig())
+	old, next := top.Servers[0], top.Servers[1]
+	asPrimary := &model.SemiSyncPlan{Source: true, WaitCount: 1, Timeout: topology.Forever}
+	must(t, s.Do(ctx, model.Step{Kind: model.SetSemiSync, Target: addr(old), SemiSync: asPrimary}))
+	must(t, s.Do(ctx, model.Step{Kind: model.Promote, Target: addr(next), SemiSync: asPrimary}))
+	slow, done := startRelay(t, old, "source_enabled=0"), make(chan error, 1)
+	go func() {
+		done <- s.Do(ctx, model.Step{Kind: model.Repoint, Target: slow.addr, Source: addr(next),
+			SemiSync: &model.SemiSyncPlan{Replica: true}})
+	}()
+	select {
+	case <-slow.holding:
+	case err := <-done:
+		t.Fatalf("the step has ended without turning the source side off: %v", err)
+	}
+
+	must(t, next.Exec(ctx, "INSERT INTO lab.writes VALUES (1, 1)"))
+
+	close(slow.release)
+	must(t, <-done)
+	written := look(t, next).Executed
+	eventually(t, "the old primary applies the write", func() (bool, string) { return look(t, old).HasApplied(written), "it lags" })
+	if got := look(t, old).SemiSync; got.SourceEnabled || !got.ReplicaActive {
+		t.Errorf("the old primary has %+v", got)
+	}
+}

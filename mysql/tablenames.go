@@ -24,8 +24,10 @@ const (
 	mostTables = 100_000
 	// mostSuspects is how many missing tables of one replica are examined one by one.
 	mostSuspects = 100
-	// listingTime limits one listing, and catchUpPoll is the pause between readings of a replica.
-	listingTime, catchUpPoll = 5 * time.Second, 100 * time.Millisecond
+	// listingTime limits one listing.
+	listingTime = 5 * time.Second
+	// The pause between readings of a replica that is behind grows from the first to the second.
+	firstCatchUpPoll, catchUpPoll = 4 * time.Millisecond, 100 * time.Millisecond
 )
 
 // listedTable is the name of a table or a view.
@@ -237,7 +239,7 @@ func (x nameComparison) after(ctx context.Context, replica topology.Addr, execut
 	ctx, cancel := context.WithDeadline(ctx, deadline.Add(listingTime))
 	defer cancel()
 	err = x.servers.as(ctx, opExamine, replica, func(ctx context.Context, a *actor) error {
-		for {
+		for delay := firstCatchUpPoll; ; delay = min(2*delay, catchUpPoll) {
 			switch now, err := a.executed(ctx); {
 			case err != nil:
 				return err
@@ -246,7 +248,7 @@ func (x nameComparison) after(ctx context.Context, replica topology.Addr, execut
 				defer cancel()
 				wasRead = true
 				return read(ctx, a)
-			case time.Now().After(deadline) || !async.Sleep(ctx, catchUpPoll):
+			case time.Now().After(deadline) || !async.Sleep(ctx, delay):
 				return nil
 			}
 		}

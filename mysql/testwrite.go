@@ -133,12 +133,10 @@ func (a *actor) commitRow(ctx context.Context, text string) (hasCommitted bool, 
 // the lock. If the server does not name them and writes are down, it ends those that may hold it.
 func (a *actor) awaitCommit(ctx context.Context, done <-chan error) error {
 	waited := func(d time.Duration) (err error, over bool) {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
 		select {
 		case err := <-done:
 			return err, true
-		case <-timer.C:
+		case <-time.After(d):
 			return nil, false
 		}
 	}

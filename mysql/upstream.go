@@ -11,6 +11,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
@@ -80,12 +81,8 @@ func (a *actor) upstreamChannels(r *dialect.Reading) (list []dialect.Channel) {
 	if r.Upstream != nil {
 		list = append(list, *r.Upstream)
 	}
-	for _, c := range r.Channels {
-		if slices.Contains(a.upstream.Addresses, c.Addr) {
-			list = append(list, c)
-		}
-	}
-	return list
+	isUpstream := func(c dialect.Channel) bool { return slices.Contains(a.upstream.Addresses, c.Addr) }
+	return append(list, xslices.Filter(r.Channels, isUpstream)...)
 }
 
 // leaveUpstream removes the channels from the upstream, which has all that is in their relay logs.

@@ -3,30 +3,27 @@ package web_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
 	"github.com/remora-ha/remora/failover/model"
 )
 
-func TestAdviceToForceAFailoverHasToLast(t *testing.T) {
-	m := serve(t, partly())
-	p := open(t, m, "/ui/", desktop)
-	p.sees("Restart ProxySQL")
-	eval[bool](p, `(() => {
-		new MutationObserver(() => {
-			const banner = document.querySelector('.answer').innerText;
-			if (banner.includes('db2:3306 is dead')) window.first ??= banner;
-		}).observe(document.body, {subtree: true, childList: true, characterData: true});
-		return true;
-	})()`)
-	m.set(func(s *state) {
-		*s = *outage()
-		s.fleet.Availability.Since = ago(0)
-	})
-	p.sees("Fail over to db1:3306…")
-	if first := eval[string](p, "first"); strings.Contains(first, "Fail over to") {
-		t.Errorf("the advice has appeared at once:\n%s", first)
+func TestAdviceInANewOutageHasToLast(t *testing.T) {
+	for advice, next := range map[string]func() *state{"Fail over to db1:3306…": outage, "Run START REPLICA": nobody} {
+		m := serve(t, allHealthy())
+		p := open(t, m, "/ui/", desktop)
+		p.sees("can write")
+		p.record()
+		m.set(func(s *state) {
+			*s = *next()
+			s.fleet.Availability.Since = ago(-time.Minute) // it stays new on a busy machine
+		})
+		p.sees(advice)
+		if first := eval[string](p, "banners.find((text) => text.includes('cannot write'))"); strings.Contains(first, advice) {
+			t.Errorf("the advice has appeared at once:\n%s", first)
+		}
 	}
 }
 

@@ -103,6 +103,9 @@ func (m *mock) routes() http.Handler {
 	})
 	get("/v1/recoveries", "", func(s *state, _ *http.Request) any { return s.records() })
 	get("/v1/recoveries/{id}", "", func(s *state, r *http.Request) any {
+		if s.fleet.Availability.HasNoLeader {
+			return api.ErrorReply{Error: "no leader"}
+		}
 		for _, x := range s.records() {
 			if x.Intent.Is(r.PathValue("id")) {
 				return x
@@ -164,7 +167,11 @@ func (m *mock) answer(w http.ResponseWriter, r *http.Request, event string, part
 		body, changed, allowed := part(m.state, r), m.changed, !m.needed || m.loggedIn
 		raw, err := json.Marshal(body)
 		m.mu.Unlock()
+		_, isUnavailable := body.(api.ErrorReply)
 		switch {
+		case isUnavailable:
+			write(w, http.StatusServiceUnavailable, body)
+			return
 		case !allowed:
 			write(w, http.StatusUnauthorized, map[string]string{"error": "the token is missing"})
 			return

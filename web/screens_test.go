@@ -189,7 +189,7 @@ func TestScreenshotsOfIncidents(t *testing.T) {
 			lab.Must(t, err)
 		}
 		p := s.logIn(t, 0, "operate", cluster, laptop)
-		p.sees("would be promoted", "2 replicas acknowledge", "without loss", "Switchover to", "Replica lag")
+		p.sees("would be promoted", "2 replicas acknowledge", "Nothing to do now", "Switchover to", "Replica lag")
 		p.save(filepath.Join(dir, "web-ui.png"), false) // for docs/images
 		p.shoot("cluster")
 		p.click("Switch over")

@@ -188,7 +188,7 @@ func partly() *state {
 	old := &c.Servers[0]
 	*old = api.ServerStatus{Addr: old.Addr, Role: "detached", Reach: topology.Down, Version: old.Version}
 	c.Findings = []model.Finding{
-		{Code: "ProxyBehind", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
+		{Code: "ProxyBehind", Node: "node3", Priority: 2, Title: "ProxySQL on node3 does not have the current route",
 			Message:  "the proxy on node3 is not responding, so Remora cannot fence it",
 			Evidence: []string{"node3: no response from 127.0.0.1:6032, 1460 attempts"},
 			Actions:  toFix("restart ProxySQL on node3")},

@@ -39,6 +39,63 @@ func TestTheFirstPageShowsTheReadinessAndTheLastLoss(t *testing.T) {
 	open(t, serve(t, s), "/ui/clusters/", desktop).sees("Not ready", "alone since", "Lost: 5 transactions", "no reads", "5 of 6")
 }
 
+func TestAProxyIsBehindOnlyWhenTheAPISaysSo(t *testing.T) {
+	s := allHealthy()
+	s.clusters["catalog"].Proxies[0].Epoch--
+	s.fleet.Nodes[0].ProxyState = api.ProxyApplying
+	m := serve(t, s)
+	p := open(t, m, "/ui/", desktop)
+	p.within(".nodes", "Updating")
+	p.click("catalog")
+	p.within(".proxies", "Updating")
+	m.set(func(s *state) {
+		c := s.clusters["catalog"]
+		c.Findings = []model.Finding{{Code: "ProxyBehind", Node: "node1", Priority: 2}}
+		s.clusters["catalog"] = c
+	})
+	p.within(".proxies", "Behind")
+}
+
+// record makes the page note each text of its banner in `banners`.
+func (p *tab) record() {
+	eval[bool](p, `(window.banners = [], new MutationObserver(() => banners.push(document.querySelector('.answer').innerText))
+		.observe(document.body, {subtree: true, childList: true, characterData: true}), true)`)
+}
+
+func TestAPageDoesNotReturnToAnEarlierAnswer(t *testing.T) {
+	s := nobody()
+	s.fleet.Availability = allHealthy().fleet.Availability
+	m := serve(t, s)
+	p := open(t, m, "/ui/clusters/orders", desktop)
+	p.sees("cannot write")
+	p.click("Clusters")
+	p.sees("can write in all")
+	m.set(func(s *state) { s.clusters["orders"] = healthy("orders", "db") })
+	p.record()
+	p.click("orders")
+	p.sees("Clients of orders can write")
+	if all := eval[string](p, "banners.join()"); strings.Contains(all, "cannot write") {
+		t.Errorf("the banner has shown:\n%s", all)
+	}
+}
+
+func TestWithoutALeaderThePagesAgree(t *testing.T) {
+	s := partly()
+	c := s.clusters["orders"]
+	c.Availability, c.Proxies = model.Availability{Possible: model.WritesUnknown, HasNoLeader: true}, nil
+	s.clusters["orders"], s.fleet.Availability = c, c.Availability
+	s.fleet.Clusters = []api.ClusterRow{{Name: "orders", Availability: api.ShortAvailability{Possible: model.WritesUnknown}}}
+	m := serve(t, s)
+	p := open(t, m, "/ui/", desktop)
+	p.within(".tiles", "Not known")
+	p.within(".clusters .ready", "No leader")
+	p.click("orders")
+	p.within(".proxies", "Only a leader")
+	p.within(".tiles", "No leader")
+	p.until("!document.querySelector('[draggable]')")
+	open(t, m, "/ui/recoveries/orders-16", desktop).sees("Promote db2:3306")
+}
+
 func TestTheAuditLogCanBePagedToItsEnd(t *testing.T) {
 	s := allHealthy()
 	s.events = nil
@@ -94,11 +151,13 @@ func TestScreenshotsOfTwoServers(t *testing.T) {
 		}
 	}
 	saveAll("healthy", "Nothing to do now")
-	old := f.DB.Primary()
-	lab.Must(t, old.Kill())
-	saveAll("alone", "alone since")
-	lab.Must(t, old.Start(ctx))
-	saveAll("after-failover", "Healthy")
+	for n, state := range []string{"alone", "after-failover"} {
+		server := f.DB.Servers[1-n] // the replica, then the primary
+		lab.Must(t, server.Kill())
+		saveAll(state, "alone since")
+		lab.Must(t, server.Start(ctx))
+		visit(t, node, desktop).sees("Nothing to do now")
+	}
 	for _, s := range f.Sidecars[1:] {
 		lab.Must(t, s.Kill())
 	}

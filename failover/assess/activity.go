@@ -7,6 +7,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // HasPendingStatement reports whether a statement of Remora may have started replication on a
@@ -60,22 +61,12 @@ func (c *Cluster) isSettledAt(a topology.Addr, t time.Time) bool {
 
 // ActiveRejoin returns the operation that is making a server a replica; nil if there is none.
 func (c *Cluster) ActiveRejoin(a topology.Addr) *model.Operation {
-	for n := range c.Operations {
-		if op := &c.Operations[n]; slices.Contains(op.Replaces(), a) {
-			return op
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Operations, func(op *model.Operation) bool { return slices.Contains(op.Replaces(), a) })
 }
 
 // OperationOn returns the open operation that uses a server; nil if there is none.
 func (c *Cluster) OperationOn(a topology.Addr) *model.Operation {
-	for n := range c.Operations {
-		if op := &c.Operations[n]; op.Uses(a) {
-			return op
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Operations, func(op *model.Operation) bool { return op.Uses(a) })
 }
 
 // IsBeingDrained reports whether a drain still waits for the work on a server.
@@ -86,12 +77,7 @@ func (c *Cluster) IsBeingDrained(a topology.Addr) bool {
 
 // OpenOperation returns the open operation of a kind; nil if there is none.
 func (c *Cluster) OpenOperation(kind model.OperationKind) *model.Operation {
-	for n := range c.Operations {
-		if op := &c.Operations[n]; op.Kind == kind && op.IsOpen() {
-			return op
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Operations, func(op *model.Operation) bool { return op.Kind == kind && op.IsOpen() })
 }
 
 // IsMoving reports whether an operator's move is changing a server.
@@ -139,11 +125,8 @@ func (c *Cluster) IsDraining() bool {
 // MissingReplicas returns the replicas of the old primary that do not replicate from the new one at
 // the end of a recovery.
 func (c *Cluster) MissingReplicas(primary topology.Addr) []topology.Addr {
-	var left []topology.Addr
-	for _, a := range c.Intent.Replicas {
-		if s := c.Server(a); a != primary && (!s.Fresh() || s.ChannelTo(primary) == nil) {
-			left = append(left, a)
-		}
-	}
-	return left
+	return xslices.Filter(c.Intent.Replicas, func(a topology.Addr) bool {
+		s := c.Server(a)
+		return a != primary && (!s.Fresh() || s.ChannelTo(primary) == nil)
+	})
 }

@@ -106,12 +106,9 @@ func (c *Cluster) IsDead(a topology.Addr) bool {
 
 // Downtime is the current downtime of a server; nil without one.
 func (c *Cluster) Downtime(a topology.Addr) *model.Downtime {
-	for i := range c.Input.Downtime {
-		if d := &c.Input.Downtime[i]; d.Server == a && d.Lasts(c.Snapshot.TakenAt) {
-			return d
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Input.Downtime, func(d *model.Downtime) bool {
+		return d.Server == a && d.Lasts(c.Snapshot.TakenAt)
+	})
 }
 
 // DescribeDowntime describes the downtime of a server; nil without one.

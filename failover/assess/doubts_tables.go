@@ -41,11 +41,10 @@ func (c *Cluster) getsAllTables(s *Server) bool {
 
 // tablesOf returns the last comparison of a server with the current primary; nil without one.
 func (c *Cluster) tablesOf(s *Server) *model.ServerTables {
-	n := slices.IndexFunc(c.TableNames.Servers, func(t model.ServerTables) bool { return t.Server == s.Addr })
-	if n < 0 || c.TableNames.Primary != c.PrimaryAddr {
+	if c.TableNames.Primary != c.PrimaryAddr {
 		return nil
 	}
-	return &c.TableNames.Servers[n]
+	return xslices.FindPointer(c.TableNames.Servers, func(t *model.ServerTables) bool { return t.Server == s.Addr })
 }
 
 // WhyTablesAreUnknown returns the error that has kept Remora from comparing the names of a server's

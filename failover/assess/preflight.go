@@ -9,6 +9,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/phrase"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // testedFor is how long the result of a test is valid.
@@ -78,8 +79,5 @@ func (c *Cluster) RecentTest(a topology.Addr) *model.ServerTest {
 
 // LastTest is the last test of a server, however old it is; nil without one.
 func (c *Cluster) LastTest(a topology.Addr) *model.ServerTest {
-	if n := slices.IndexFunc(c.ServerTests, func(t model.ServerTest) bool { return t.Server == a }); n >= 0 {
-		return &c.ServerTests[n]
-	}
-	return nil
+	return xslices.FindPointer(c.ServerTests, func(t *model.ServerTest) bool { return t.Server == a })
 }

@@ -82,8 +82,7 @@ func (c *Cluster) wouldFailReads(s *Server, writer topology.Addr) bool {
 	}
 	// The report of an agent must not change the readers of other proxies.
 	ofVoters := xslices.Filter(c.Snapshot.Proxies, func(p topology.Proxy) bool { return !p.Agent })
-	lacksAccounts := s != c.Primary && c.compareAccounts(s.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
-	return lacksAccounts
+	return s != c.Primary && c.compareAccounts(s.Addr, cmp.Or(c.PrimaryAddr, writer), ofVoters) != nil
 }
 
 // hasStoppedSource reports whether replication is stopped on a server between the primary and a

@@ -115,10 +115,7 @@ func (c *Cluster) IsSuspendedReader(a topology.Addr) bool {
 // FailedReader returns the failure of a replica that is suspended, or gets reads on trial; nil if
 // there is none.
 func (c *Cluster) FailedReader(a topology.Addr) *model.FailedReader {
-	for n := range c.Symptoms.FailedReaders {
-		if x := &c.Symptoms.FailedReaders[n]; x.Server == a && c.Snapshot.TakenAt.Sub(x.Until) < readerTrial {
-			return x
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Symptoms.FailedReaders, func(x *model.FailedReader) bool {
+		return x.Server == a && c.Snapshot.TakenAt.Sub(x.Until) < readerTrial
+	})
 }

@@ -2,10 +2,10 @@ package assess
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // NamesOfNonReplicas returns all names of the servers that were read without a channel to a source.
@@ -20,10 +20,7 @@ func (c *Cluster) NamesOfNonReplicas(source topology.Addr) (names []topology.Add
 
 // RunningRevert returns the revert that the leader is running on a server, or nil.
 func (c *Cluster) RunningRevert(a topology.Addr) *model.RunningRevert {
-	if n := slices.IndexFunc(c.Reverts, func(r model.RunningRevert) bool { return r.Server == a }); n >= 0 {
-		return &c.Reverts[n]
-	}
-	return nil
+	return xslices.FindPointer(c.Reverts, func(r *model.RunningRevert) bool { return r.Server == a })
 }
 
 // HasOpenRevert reports whether a revert has changed the server, and has not ended.

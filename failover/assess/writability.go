@@ -158,12 +158,9 @@ func (s *Server) StillLost() gtid.Set { return s.state.Lost.Subtract(s.state.Exe
 // there is nothing.
 func (c *Cluster) BlockageOf(a topology.Addr) *model.Blockage {
 	const validFor = 6 * time.Second
-	for n := range c.Heartbeats.Blockages {
-		if b := &c.Heartbeats.Blockages[n]; b.Server == a && c.Snapshot.TakenAt.Sub(b.At) < validFor {
-			return b
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Heartbeats.Blockages, func(b *model.Blockage) bool {
+		return b.Server == a && c.Snapshot.TakenAt.Sub(b.At) < validFor
+	})
 }
 
 // RefusesWrites returns the reason why applications cannot write to a server that is not read-only,

@@ -27,12 +27,7 @@ func (c *Cluster) heartbeatOf(a topology.Addr) *model.ReplicaHeartbeat {
 	if c.Heartbeats.Primary != c.PrimaryAddr {
 		return nil
 	}
-	for n := range c.Heartbeats.Replicas {
-		if r := &c.Heartbeats.Replicas[n]; r.Server == a {
-			return r
-		}
-	}
-	return nil
+	return xslices.FindPointer(c.Heartbeats.Replicas, func(r *model.ReplicaHeartbeat) bool { return r.Server == a })
 }
 
 // StallOf returns the current stall of a primary that answers; nil if it commits, or if that is

@@ -236,12 +236,7 @@ var (
 
 func findPlaceholder(name string) *placeholder {
 	name = cmp.Or(olderNames[name], name)
-	for i := range placeholders {
-		if placeholders[i].name == name {
-			return &placeholders[i]
-		}
-	}
-	return nil
+	return xslices.FindPointer(placeholders, func(p *placeholder) bool { return p.name == name })
 }
 
 func host(a topology.Addr) string {

@@ -1,10 +1,9 @@
 package model
 
 import (
-	"slices"
-
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // EffectKind is something that a step destroys, or a setting of a person that it changes.
@@ -123,8 +122,6 @@ type ServerSettings struct {
 
 // SettingsOf returns what a person had set on a server when the recovery began.
 func (i *Intent) SettingsOf(a topology.Addr) ManualSettings {
-	if n := slices.IndexFunc(i.Settings, func(s ServerSettings) bool { return s.Server == a }); n >= 0 {
-		return i.Settings[n].Settings
-	}
-	return ManualSettings{}
+	s, _ := xslices.Find(i.Settings, func(s ServerSettings) bool { return s.Server == a })
+	return s.Settings
 }

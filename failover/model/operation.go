@@ -3,7 +3,6 @@ package model
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -280,13 +279,7 @@ func IsSignedByToken(by, token string) bool {
 
 // Current returns the task that has begun and not ended; nil if there is none.
 func (o *Operation) Current() *Task {
-	if n := slices.IndexFunc(o.Tasks, func(t Task) bool {
-		return t.Phase != PhaseWaiting &&
-			t.Phase != PhaseDone
-	}); n >= 0 {
-		return &o.Tasks[n]
-	}
-	return nil
+	return xslices.FindPointer(o.Tasks, func(t *Task) bool { return t.Phase != PhaseWaiting && t.Phase != PhaseDone })
 }
 
 // IsResting reports whether the operation is paused, and changes nothing until an operator acts. A
@@ -365,14 +358,11 @@ type Operations []Operation
 
 // Find returns the operation with an ID, or with that of its request; nil if there is none.
 func (l Operations) Find(id string) *Operation {
-	n := slices.IndexFunc(l, func(o Operation) bool { return o.ID == id })
-	if n < 0 { // a client chooses the ID of its request
-		n = slices.IndexFunc(l, func(o Operation) bool { return o.Request == id })
-	}
-	if n < 0 || id == "" {
+	if id == "" {
 		return nil
 	}
-	return &l[n]
+	return cmp.Or(xslices.FindPointer(l, func(o *Operation) bool { return o.ID == id }),
+		xslices.FindPointer(l, func(o *Operation) bool { return o.Request == id })) // a client chooses the ID of its request
 }
 
 // Conflict returns an open operation that cannot run together with o; nil if there is none.

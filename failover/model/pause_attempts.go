@@ -8,6 +8,9 @@ const (
 	// PauseHandover is how long a proxy whose transactions have ended waits for the stored pause,
 	// unless the leader ends the attempt.
 	PauseHandover = time.Second
+	// HoldStart is how long an attempt waits until a proxy holds writes. Clients still write in that
+	// time, so it is no part of the attempt's length.
+	HoldStart = 400 * time.Millisecond
 	// longestAttempts limits the time of all attempts.
 	longestAttempts = 5 * time.Second
 )

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Record is what the ledger knows about one server. Each fact is recorded when it happens, so that
@@ -233,12 +234,7 @@ func (l Records) Taints() (list []Taint) {
 // WithTaints replaces the taints about all servers.
 func (l Records) WithTaints(list []Taint) Records {
 	for _, x := range slices.Concat(l.Taints(), list) {
-		var own []Taint
-		for _, o := range list {
-			if l.Of(o.Server).Addr == l.Of(x.Server).Addr {
-				own = append(own, o)
-			}
-		}
+		own := xslices.Filter(list, func(o Taint) bool { return l.Of(o.Server).Addr == l.Of(x.Server).Addr })
 		l = l.With(x.Server, func(r *Record) { r.Taints = own })
 	}
 	return l

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/remora-ha/remora/failover/model/policy"
@@ -86,10 +87,7 @@ func onOff(on bool) string {
 }
 
 func orWord(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
+	return cmp.Or(text, otherwise)
 }
 
 // Acknowledgements returns for how many replicas a commit waits.

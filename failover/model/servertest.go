@@ -165,6 +165,5 @@ func (s PrivilegedSession) String() string {
 	return s.User + "@" + s.Host
 }
 
-// AdvisedAppliers is the number of applier threads beyond which 32 busy writers gained little, see
-// docs/internals/benchmarks.md.
+// AdvisedAppliers is the number of applier threads beyond which 32 busy writers gained little.
 const AdvisedAppliers = 32

@@ -74,12 +74,8 @@ func (l UndoList) Has(kinds ...UndoKind) bool {
 
 // Earlier returns the state before a change; the zero value if there is no such change.
 func (l UndoList) Earlier(kind UndoKind) EarlierState {
-	for _, u := range l {
-		if u.Kind == kind {
-			return u.Earlier
-		}
-	}
-	return EarlierState{}
+	u, _ := xslices.Find(l, func(u Undo) bool { return u.Kind == kind })
+	return u.Earlier
 }
 
 // With returns the list with further changes, which replace those of the same kind.

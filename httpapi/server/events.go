@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/api/event"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -79,11 +80,7 @@ func selectEvents(q *api.EventQuery, log *ledger.Events) api.EventsReply {
 	}
 	list, missed := log.After(after)
 	reply.Missed = missed
-	for i := range list {
-		if q.Selects(&list[i]) {
-			reply.Events = append(reply.Events, list[i])
-		}
-	}
+	reply.Events = append(reply.Events, xslices.Filter(list, func(x event.Event) bool { return q.Selects(&x) })...)
 	limit := cmp.Or(q.Limit, eventsInReply)
 	n := len(reply.Events)
 	if n <= limit {

@@ -54,19 +54,19 @@ func (s *server) handleAs(body reflect.Type, do func(*http.Request, any) (any, e
 	}
 }
 
-// textField returns a string field of the request to which in points; nil if it has none.
-func textField(in any, name string) *string {
+// fieldOf returns a field of the request to which in points; nil if it has none of that type.
+func fieldOf[T any](in any, name string) *T {
 	field := reflect.ValueOf(in).Elem().FieldByName(name)
 	if !field.IsValid() {
 		return nil
 	}
-	text, _ := field.Addr().Interface().(*string)
-	return text
+	value, _ := field.Addr().Interface().(*T)
+	return value
 }
 
 // record writes the name of the caller into the request, and logs requests that change something.
 func (s *server) record(r *http.Request, in any) {
-	by := cmp.Or(textField(in, "By"), new(string))
+	by := cmp.Or(fieldOf[string](in, "By"), new(string))
 	*by = callerOf(r).sign(*by)
 	need := s.needs[r.Pattern]
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && !isInternal(need) && need != access.Site {

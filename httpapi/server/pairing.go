@@ -89,10 +89,6 @@ func (s *server) pair(r *http.Request, q api.PairRequest) (any, error) {
 // firstPrimary returns one of the servers that is the primary of a cluster here, if there is any.
 // Remora does not manage the servers of another site, so that cluster could not fail over.
 func (s *server) firstPrimary(servers []topology.Addr) topology.Addr {
-	for _, c := range s.node.Status().Clusters {
-		if slices.Contains(servers, c.Primary) {
-			return c.Primary
-		}
-	}
-	return ""
+	c, _ := xslices.Find(s.node.Status().Clusters, func(c api.ClusterStatus) bool { return slices.Contains(servers, c.Primary) })
+	return c.Primary
 }

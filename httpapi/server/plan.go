@@ -12,7 +12,7 @@ import (
 func (s *server) runPlanned(w http.ResponseWriter, r *http.Request, in any,
 	do func(*http.Request, any) (any, error)) (any, error) {
 	run := func() (any, error) { return do(r, reflect.ValueOf(in).Elem().Interface()) }
-	dryRun, seen := dryRunField(in), r.Header.Get(api.PlanHeader)
+	dryRun, seen := fieldOf[bool](in, "DryRun"), r.Header.Get(api.PlanHeader)
 	if r.Method == http.MethodGet || (dryRun != nil && *dryRun) {
 		out, err := run()
 		if id := api.PlanID(out); err == nil && id != "" {
@@ -43,16 +43,6 @@ func (s *server) runPlanned(w http.ResponseWriter, r *http.Request, in any,
 		return nil, err
 	}
 	return run()
-}
-
-// dryRunField returns that field of the request to which in points; nil if it has none.
-func dryRunField(in any) *bool {
-	field := reflect.ValueOf(in).Elem().FieldByName("DryRun")
-	if !field.IsValid() {
-		return nil
-	}
-	isDry, _ := field.Addr().Interface().(*bool)
-	return isDry
 }
 
 // isRepeated reports whether a request has already begun its operation, which has changed the plan.

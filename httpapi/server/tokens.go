@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/api"
 	"github.com/remora-ha/remora/httpapi/access"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -24,11 +25,7 @@ func (s *server) tokenRoutes() []route {
 }
 
 func (s *server) tokens() []api.TokenStatus {
-	list := []api.TokenStatus{}
-	for _, t := range s.node.Tokens() {
-		list = append(list, tokenStatus(t))
-	}
-	return list
+	return append([]api.TokenStatus{}, xslices.Map(s.node.Tokens(), tokenStatus)...)
 }
 
 func tokenStatus(t ledger.Token) api.TokenStatus {

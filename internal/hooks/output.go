@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // publicLine matches a line that a command has marked as free of secrets. The other prefixes are
@@ -18,10 +20,7 @@ var publicLine = regexp.MustCompile(`(?m)^(?:remora|remora-host|clone-mariadb): 
 // belongs neither into a log nor into an error: a shell quotes the command, and a client the data.
 func Message(output string) string {
 	const longest = 300
-	var lines []string
-	for _, m := range publicLine.FindAllStringSubmatch(output, -1) {
-		lines = append(lines, strings.TrimSpace(m[1]))
-	}
+	lines := xslices.Map(publicLine.FindAllStringSubmatch(output, -1), func(m []string) string { return strings.TrimSpace(m[1]) })
 	text := []rune(strings.Join(lines, "; "))
 	return string(text[max(0, len(text)-longest):])
 }

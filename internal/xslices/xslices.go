@@ -38,3 +38,14 @@ func Find[T any](list []T, matches func(T) bool) (found T, ok bool) {
 	}
 	return found, false
 }
+
+// FindPointer returns the address of the first element for which matches is true; nil if there is
+// none. It copies no element.
+func FindPointer[T any](list []T, matches func(*T) bool) *T {
+	for n := range list {
+		if matches(&list[n]) {
+			return &list[n]
+		}
+	}
+	return nil
+}

@@ -24,3 +24,13 @@ func TestResults(t *testing.T) {
 		}
 	}
 }
+
+func TestFindPointerPointsIntoTheList(t *testing.T) {
+	list := []int{1, 2, 2}
+	if got := FindPointer(list, func(n *int) bool { return *n == 2 }); got != &list[1] {
+		t.Errorf("got %p, want the first match at %p", got, &list[1])
+	}
+	if got := FindPointer(list, func(n *int) bool { return *n == 3 }); got != nil {
+		t.Errorf("got %d, want nil", *got)
+	}
+}

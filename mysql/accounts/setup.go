@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/client"
 	"github.com/remora-ha/remora/mysql/dialect"
 	"github.com/remora-ha/remora/mysql/session"
@@ -70,10 +71,7 @@ func (a New) identifiedBy(password, literal string) string {
 func (a New) privileges() []string {
 	list, revert := slices.Concat(MariaDBBasic, MariaDBSave, MariaDBEvents), RevertPrivileges(a.Servers[0].Flavor)
 	if a.Servers[0].Flavor == string(gtid.MySQL) {
-		var releases []int
-		for _, s := range a.Servers {
-			releases = append(releases, (&dialect.Reading{State: s}).Release())
-		}
+		releases := xslices.Map(a.Servers, func(s *topology.State) int { return (&dialect.Reading{State: s}).Release() })
 		oldest, newest := slices.Min(releases), slices.Max(releases)
 		list = slices.Concat(MySQLBasic, MySQLSave, MySQLClone, []string{"EVENT"})
 		switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -258,11 +259,8 @@ func (i *image) remove() string {
 // update also sets unchanged columns, because ON UPDATE CURRENT_TIMESTAMP changes those that are
 // not set.
 func (i *image) update(to *image) string {
-	var set []string
-	for _, v := range to.values {
-		set = append(set, v.name+"="+v.literal)
-	}
-	return fmt.Sprintf("UPDATE %s SET %s WHERE %s LIMIT 1", i.table, strings.Join(set, ", "), i.where())
+	set := xslices.Join(to.values, ", ", func(v value) string { return v.name + "=" + v.literal })
+	return fmt.Sprintf("UPDATE %s SET %s WHERE %s LIMIT 1", i.table, set, i.where())
 }
 
 // where compares all columns that can be compared exactly, so that it does not match a row that was

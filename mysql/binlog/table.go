@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -51,10 +52,7 @@ func (c column) isGenerated() bool { return c.expression != "" || c.isVirtual }
 
 // column returns the column with a name, or nil.
 func (t *table) column(name string) *column {
-	if n := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) }); n >= 0 {
-		return &t.columns[n]
-	}
-	return nil
+	return xslices.FindPointer(t.columns, func(c *column) bool { return strings.EqualFold(c.name, name) })
 }
 
 // cascades reports whether a foreign key can change other rows when a row of the table changes.

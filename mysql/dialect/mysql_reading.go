@@ -9,6 +9,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -204,13 +205,10 @@ func persistedOpen(vars sqltext.Row) []string {
 	if vars.On("super_read_only") {
 		return nil
 	}
-	var open []string
-	for _, name := range []string{"read_only", "super_read_only"} {
-		if v, persisted := vars[name]; persisted && isOff(v) {
-			open = append(open, name)
-		}
-	}
-	return open
+	return xslices.Filter([]string{"read_only", "super_read_only"}, func(name string) bool {
+		v, persisted := vars[name]
+		return persisted && isOff(v)
+	})
 }
 
 // mysqlSemiSync determines from the variables which plugins are installed.

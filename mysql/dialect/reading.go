@@ -7,6 +7,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/mysql/sqltext"
 )
 
@@ -55,19 +56,12 @@ func (r *Reading) DefaultChannel() *Channel {
 
 // ChannelNamed returns nil if there is no such channel.
 func (r *Reading) ChannelNamed(name string) *Channel {
-	return r.find(func(c Channel) bool { return c.Channel == name })
+	return xslices.FindPointer(r.Channels, func(c *Channel) bool { return c.Channel == name })
 }
 
 // ChannelFrom returns the channel from a source; nil if there is none.
 func (r *Reading) ChannelFrom(source topology.Addr) *Channel {
-	return r.find(func(c Channel) bool { return c.Addr == source })
-}
-
-func (r *Reading) find(match func(Channel) bool) *Channel {
-	if i := slices.IndexFunc(r.Channels, match); i >= 0 {
-		return &r.Channels[i]
-	}
-	return nil
+	return xslices.FindPointer(r.Channels, func(c *Channel) bool { return c.Addr == source })
 }
 
 // IsFailedSecondary reports whether an error stopped a channel other than the default one. A

@@ -68,11 +68,9 @@ func (x *Results) Await(ctx context.Context, a topology.Addr) StepResult {
 		return StepResult{}
 	}
 	step := known.(*runningStep)
-	timer := time.NewTimer(min(time.Until(step.expected), TimeLeft(ctx)/2))
-	defer timer.Stop()
 	select {
 	case <-step.done:
-	case <-timer.C:
+	case <-time.After(min(time.Until(step.expected), TimeLeft(ctx)/2)):
 	}
 	select {
 	case <-step.done:

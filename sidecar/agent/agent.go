@@ -90,7 +90,8 @@ type Agent struct {
 
 // New returns an Agent. It creates its identity if the disk has none. Run closes the ports.
 func New(cfg config.Config, ports external.Ports, voters Voters, log *slog.Logger, version string) (*Agent, error) {
-	a := &Agent{cfg: cfg, ports: ports, voters: voters, log: log, version: version, hasLeft: make(chan struct{})}
+	a := &Agent{cfg: cfg, ports: ports, voters: voters, log: log, version: version, hasLeft: make(chan struct{}),
+		received: map[string]string{}, prepared: map[string]string{}, held: map[string]string{}}
 	if ports.Disk == nil || ports.Disk.Load(agentFile, &a.identity) != nil || a.identity.Secret == "" {
 		a.identity = agentIdentity{Secret: rand.Text(), HasLeft: true}
 	}

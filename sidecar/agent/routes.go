@@ -128,13 +128,13 @@ func (a *Agent) take(ctx context.Context, loops *sync.WaitGroup, routes peer.Rou
 	a.mirror.update(routes)
 	for cluster, id := range routes.Prepare {
 		if a.received[cluster] != id {
-			a.received = withEntry(a.received, cluster, id)
+			a.received[cluster] = id
 			loops.Go(func() { a.prepare(ctx, cluster, id) })
 		}
 	}
 	for cluster, h := range routes.HoldWrites {
 		if a.held[cluster] != h.ID {
-			a.held = withEntry(a.held, cluster, h.ID)
+			a.held[cluster] = h.ID
 			loops.Go(func() { a.Local.Hold(ctx, cluster, h.Epoch, h.For.D()) })
 		}
 	}
@@ -146,15 +146,7 @@ func (a *Agent) prepare(ctx context.Context, cluster, id string) {
 		a.log.Warn("cannot prepare proxy for switchover", "cluster", cluster, "error", err)
 	}
 	a.mu.Lock()
-	a.prepared = withEntry(a.prepared, cluster, id)
+	a.prepared[cluster] = id
 	a.mu.Unlock()
 	a.Local.States.Changed.Notify() // sends a report
-}
-
-func withEntry(m map[string]string, key, value string) map[string]string {
-	if m == nil {
-		m = map[string]string{}
-	}
-	m[key] = value
-	return m
 }

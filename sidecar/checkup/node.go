@@ -15,6 +15,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
 	"github.com/remora-ha/remora/internal/process"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/consensus"
 	"github.com/remora-ha/remora/sidecar/disk"
 )
@@ -149,9 +150,6 @@ func ReportedBy(state *topology.State) []topology.Addr {
 	if state == nil {
 		return nil
 	}
-	named := slices.Clone(state.Replicas)
-	for _, s := range state.Sources {
-		named = append(named, s.Addr)
-	}
-	return topology.SortAddrs(named)
+	sources := xslices.Map(state.Sources, func(s topology.Source) topology.Addr { return s.Addr })
+	return topology.SortAddrs(slices.Concat(state.Replicas, sources))
 }

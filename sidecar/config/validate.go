@@ -248,7 +248,9 @@ func (c *Config) validateAdapters(report reportFunc) {
 	if err := session.CheckPublicKeys(c.MySQL.PublicKeys); err != nil {
 		report("mysql.public_keys", "%v", err)
 	}
-	c.validateWatch(report)
+	if n := c.Sharding.MinServers; n < 0 {
+		report("sharding.min_servers", "%d is negative; use 0 to always enable sharding", n)
+	}
 	c.validateDiscovery(report)
 	var level slog.Level
 	if level.UnmarshalText([]byte(c.Log.Level)) != nil {
@@ -264,14 +266,6 @@ func (c *Config) validateAdapters(report reportFunc) {
 	}
 	positive(report, "proxysql.timeout", c.ProxySQL.Timeout)
 	c.validateCutoff(report)
-}
-
-func (c *Config) validateWatch(report reportFunc) {
-	w := c.Sharding
-	if w.MinServers < 0 {
-		report("sharding.min_servers", "%d is negative; use 0 to always enable sharding",
-			w.MinServers)
-	}
 }
 
 // validateCutoff checks the methods for a ProxySQL that hangs and sets their default timeouts.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remora-ha/remora/api/event"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/raft/ledger"
 )
 
@@ -79,11 +80,8 @@ func (all *Webhooks) Test(ctx context.Context, name string) (known bool, err err
 }
 
 // Names returns the names of the webhooks.
-func (all *Webhooks) Names() (names []string) {
-	for _, d := range all.list {
-		names = append(names, d.Name)
-	}
-	return names
+func (all *Webhooks) Names() []string {
+	return xslices.Map(all.list, func(d *delivery) string { return d.Name })
 }
 
 // Totals returns the counters of all webhooks.
@@ -174,13 +172,8 @@ func startOf(log *ledger.Events, now time.Time) uint64 {
 	return id
 }
 
-func (d *delivery) selected(list []event.Event) (selected []event.Event) {
-	for i := range list {
-		if d.Filter.Selects(&list[i]) {
-			selected = append(selected, list[i])
-		}
-	}
-	return selected
+func (d *delivery) selected(list []event.Event) []event.Event {
+	return xslices.Filter(list, func(x event.Event) bool { return d.Filter.Selects(&x) })
 }
 
 func (d *delivery) count(change func(*Totals)) {

@@ -95,7 +95,8 @@ func (ctl *Controller) throttle(ctx context.Context, p *model.Preparation) {
 }
 
 // switchOverAfterCatchUp answers one request of a client that repeats it while the target lags.
-func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.RecoveryRequest) (api.RecoveryReply, error) {
+func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.RecoveryRequest,
+	isPrepared bool) (api.RecoveryReply, error) {
 	if known := recovery.FindRecovery(ctl.Ports.Consensus.State().Clusters[ctl.cluster], r.ID); known != nil {
 		return api.RecoveryReply{Recovery: known.Intent.ID}, nil
 	}
@@ -115,7 +116,7 @@ func (ctl *Controller) switchOverAfterCatchUp(ctx context.Context, r api.Recover
 		ctl.catchUp.set(c.Preparation, c.Policy.Switchover.CatchUpTimeout.D())
 	}
 	r.MayCatchUp = d.Intent == nil // a target that has caught up only has to stay below switchover.max_lag
-	reply, err := ctl.prepareAndDecide(ctx, r)
+	reply, err := ctl.prepareAndDecide(ctx, r, isPrepared)
 	if isOwn && c.Preparation.IsThrottled && isRefusedForLag(reply.Decision) { // the proxies have opened meanwhile
 		d.Preparation = c.Preparation
 		reply, err = api.RecoveryReply{Decision: d}, nil

@@ -20,28 +20,32 @@ import (
 
 // Recover decides on an operator's request. It starts the recovery unless the request is a dry run.
 func (ctl *Controller) Recover(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
-	if r.Kind == model.KindSwitchover {
-		ctl.checkServers(ctx)
-	}
+	isPrepared := r.Kind == model.KindSwitchover && ctl.checkServers(ctx, r)
 	if err := ctl.refuseOtherPlan(r); err != nil {
 		return reply, err
 	}
 	if r.MayCatchUp && !r.DryRun {
-		return ctl.switchOverAfterCatchUp(ctx, r)
+		return ctl.switchOverAfterCatchUp(ctx, r, isPrepared)
 	}
-	return ctl.prepareAndDecide(ctx, r)
+	return ctl.prepareAndDecide(ctx, r, isPrepared)
 }
 
-// checkServers compares the tables and tests the servers at the same time. The requests during a
-// catch-up leave the tests to the last one.
-func (ctl *Controller) checkServers(ctx context.Context) {
+// checkServers compares the tables, tests the servers and prepares the proxies at the same time.
+// The requests during a catch-up leave the last two to the last request.
+func (ctl *Controller) checkServers(ctx context.Context, r api.RecoveryRequest) (isPrepared bool) {
 	var checks sync.WaitGroup
 	checks.Go(func() { ctl.tables.compareNow(ctx) })
 	if ctl.catchUp.current() == nil {
-		ctl.Tests.TestNow(ctx, ctl.cluster)
-		ctl.testedAt.Store(new(time.Now()))
+		checks.Go(func() {
+			ctl.Tests.TestNow(ctx, ctl.cluster)
+			ctl.testedAt.Store(new(time.Now()))
+		})
+		inTerm, cancel := ctl.untilEnd(ctx)
+		defer cancel()
+		isPrepared = !r.DryRun && ctl.preparer.PrepareIfPossible(inTerm, new(ctl.InputOf(&r.Request)))
 	}
 	checks.Wait()
+	return isPrepared
 }
 
 // testUnlessChecked tests the servers, unless checkServers has just done so for this request.
@@ -52,11 +56,14 @@ func (ctl *Controller) testUnlessChecked(ctx context.Context) {
 	}
 }
 
-func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryRequest) (reply api.RecoveryReply, err error) {
+func (ctl *Controller) prepareAndDecide(ctx context.Context, r api.RecoveryRequest,
+	isPrepared bool) (reply api.RecoveryReply, err error) {
 	inTerm, cancel := ctl.untilEnd(ctx)
 	defer cancel()
-	prepared := !r.DryRun && r.Kind == model.KindSwitchover && ctl.preparer.Prepare(inTerm, &r.Request)
-	if reply, err = ctl.decideRequest(ctx, r, prepared); errors.Is(err, errUnprepared) {
+	if !isPrepared && !r.DryRun && r.Kind == model.KindSwitchover {
+		isPrepared = ctl.preparer.PrepareIfPossible(inTerm, new(ctl.preparer.AwaitReady(inTerm, &r.Request)))
+	}
+	if reply, err = ctl.decideRequest(ctx, r, isPrepared); errors.Is(err, errUnprepared) {
 		ctl.preparer.PrepareProxies(inTerm)
 		return ctl.decideRequest(ctx, r, true)
 	}

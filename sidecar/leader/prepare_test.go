@@ -179,3 +179,27 @@ func TestThePreparationOfASwitchoverEndsWithTheTerm(t *testing.T) {
 		}
 	})
 }
+
+// slowTests need a second for each test of a server.
+type slowTests struct{ busyPrimary }
+
+func (b *slowTests) Test(ctx context.Context, addr topology.Addr, withPreflight bool) model.ServerTest {
+	async.Sleep(ctx, time.Second)
+	return b.busyPrimary.Test(ctx, addr, withPreflight)
+}
+
+func TestTheProxiesArePreparedWhileTheServersAreTested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStageWith(t, policy.Hooks{}, proxied)
+		s.ports.Testers = map[string]Tester{"main": &slowTests{}}
+		s.build()
+		d, _ := s.lead(1)
+		fake.AdvanceTime(5 * time.Second)
+		asked := time.Now()
+		var after []time.Duration
+		d.preparer.PrepareAgents = func(context.Context, string, bool) { after = append(after, time.Since(asked)) }
+		if _, err := d.Recover(t.Context(), switchover("one")); err != nil || len(after) != 1 || after[0] >= time.Second {
+			t.Errorf("preparations after %v, %v", after, err)
+		}
+	})
+}

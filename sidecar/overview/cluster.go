@@ -2,7 +2,6 @@ package overview
 
 import (
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/remora-ha/remora/api"
@@ -73,7 +72,7 @@ func Of(assessed *assess.Cluster, v *model.Examination) Cluster {
 		if c.Observed {
 			epoch = 0 // Remora applies no routes
 		}
-		state, fault := stateOf(p, epoch), faultOf(p)
+		state, fault := stateOf(assessed, p, epoch), faultOf(p)
 		if state == api.ProxyCurrent {
 			x.Row.Proxies.Current++
 		}
@@ -95,12 +94,14 @@ func faultOf(p *topology.Proxy) string {
 	return p.Fault()
 }
 
-func stateOf(p *topology.Proxy, epoch uint64) api.ProxyState {
+func stateOf(c *assess.Cluster, p *topology.Proxy, epoch uint64) api.ProxyState {
 	hasNoReport := p.Seen.IsZero() || p.Silent || p.LeaseExpired
 	isUnreadable := p.Hung || p.ProcessEnded || p.CutoffMethod != ""
 	switch {
 	case hasNoReport || isUnreadable:
 		return api.ProxyUnknown
+	case p.Epoch < epoch && diagnosis.IsApplying(c, *p):
+		return api.ProxyApplying
 	case p.Epoch < epoch:
 		return api.ProxyBehind
 	default:
@@ -139,9 +140,6 @@ func withoutDurations(x *Cluster) Cluster {
 	c.Answer.Actions = xslices.Map(c.Answer.Actions, func(a advice.Action) advice.Action {
 		return advice.Action{Kind: a.Kind, Text: phrase.WithoutMeasurements(a.Text), Command: a.Command}
 	})
-	c.Answer.Warnings = slices.Clone(c.Answer.Warnings)
-	for n, text := range c.Answer.Warnings {
-		c.Answer.Warnings[n] = phrase.WithoutMeasurements(text)
-	}
+	c.Answer.Warnings = xslices.Map(c.Answer.Warnings, phrase.WithoutMeasurements)
 	return c
 }

@@ -155,15 +155,15 @@ func (o *Overview) since(version uint64) (rows []api.ClusterRow, answer model.Av
 
 // awaitFirst waits until every cluster was examined, but not for long.
 func (o *Overview) awaitFirst(ctx context.Context) {
-	timer := time.NewTimer(firstCycles - time.Since(o.began))
-	defer timer.Stop()
 	select {
 	case <-o.complete:
-	case <-timer.C:
+	case <-time.After(firstCycles - time.Since(o.began)):
 	case <-o.ended:
 	case <-ctx.Done():
 	}
 }
+
+var bestFirst = []api.ProxyState{api.ProxyCurrent, api.ProxyApplying, api.ProxyBehind, api.ProxyNone, api.ProxyUnknown}
 
 // nodesNow returns the nodes with the states of their proxies.
 func (o *Overview) nodesNow() []api.NodeStatus {
@@ -187,7 +187,7 @@ func (o *Overview) nodesNow() []api.NodeStatus {
 			if i < 0 {
 				continue
 			}
-			if nodes[i].ProxyState == api.ProxyCurrent || p.State == api.ProxyUnknown {
+			if slices.Index(bestFirst, p.State) > slices.Index(bestFirst, nodes[i].ProxyState) {
 				nodes[i].ProxyState = p.State
 			}
 			nodes[i].ProxyFault = max(nodes[i].ProxyFault, p.Fault) // the order of clusters is random

@@ -30,7 +30,7 @@ func examined(name, cause string) Cluster {
 	v := model.Examination{State: model.StateHealthy, Writes: model.Writes{Possible: model.WritesPossible}}
 	if cause != "" {
 		v.State, v.Writes = model.StateWriterDown, model.Writes{Possible: model.WritesImpossible, Cause: cause}
-		c.Snapshot.Proxies[1].Epoch = 6
+		c.Snapshot.Proxies[1].Epoch, c.Snapshot.TakenAt = 6, time.Unix(1, 0)
 		c.Snapshot.Proxies[0].Hung = true
 	}
 	return Of(assess.Of(&c), &v)
@@ -206,5 +206,16 @@ func BenchmarkUnchanged(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		o.Set(examined("c1", ""))
+	}
+}
+
+func TestAProxyIsNotBehindWhileItsRouteIsNew(t *testing.T) {
+	for age, want := range map[time.Duration]api.ProxyState{0: api.ProxyApplying, time.Second: api.ProxyBehind} {
+		var c model.Input
+		c.FirstSeen.Route = time.Unix(1, 0)
+		c.Snapshot.TakenAt = c.FirstSeen.Route.Add(age)
+		if got := stateOf(assess.Of(&c), &topology.Proxy{Epoch: 6, Seen: c.Snapshot.TakenAt}, 7); got != want {
+			t.Errorf("after %s, the proxy is %s", age, got)
+		}
 	}
 }

@@ -77,21 +77,20 @@ func (p *Local) MayNeedAttempts(ctx context.Context, cluster string) (bool, erro
 	return len(list) > 0 || hasDoubt, err
 }
 
-// AttemptPause begins a hold, and waits at most for a time until the writer has no unfinished
+// AttemptPause begins a hold, and then waits at most for a time until the writer has no unfinished
 // session. The hold then lasts until a pause replaces it, [Local.EndAttempt] is called, or
 // [model.PauseHandover] is over. If sessions remain, it ends at once. isHeld is false if the proxy
 // has skipped the hold.
 func (p *Local) AttemptPause(ctx context.Context, cluster string, epoch uint64, length time.Duration) (unfinished int,
 	isHeld bool, err error) {
-	until := time.Now().Add(length)
 	r := p.requestHold(cluster, epoch, length+model.PauseHandover)
 	p.holds.attempts.Store(cluster, r)
 	select {
 	case <-r.began:
 		isHeld = true
-		unfinished, err = p.awaitFinished(ctx, cluster, until)
+		unfinished, err = p.awaitFinished(ctx, cluster, time.Now().Add(length))
 	case <-r.ended:
-	case <-time.After(length):
+	case <-time.After(model.HoldStart):
 	case <-ctx.Done():
 	}
 	if !isHeld || unfinished > 0 || err != nil {

@@ -3,7 +3,10 @@ package proxy
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/remora-ha/remora/proxysql"
 	"github.com/remora-ha/remora/raft/ledger"
 	"github.com/remora-ha/remora/test/fake"
 )
@@ -26,4 +29,26 @@ func TestTransactionsNeedAttemptsAlsoWhileNoneIsOpen(t *testing.T) {
 			t.Errorf("with transactions %t: attempts %t, %v", want, got, err)
 		}
 	}
+}
+
+// endingTransaction is a proxy with a transaction that ends at a time.
+type endingTransaction struct {
+	*fake.Proxy
+	end time.Time
+}
+
+func (p endingTransaction) AttachedSessions(context.Context, proxysql.Hostgroups) ([]proxysql.AttachedSession, error) {
+	return []proxysql.AttachedSession{{IsExact: true, IsInTransaction: time.Now().Before(p.end)}}, nil
+}
+
+func TestAnAttemptBeginsWhenASlowProxyHoldsWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length, delay = 100 * time.Millisecond, 150 * time.Millisecond
+		p := &Local{Dependencies: Dependencies{Admin: endingTransaction{end: time.Now().Add(delay + length/2)},
+			Preparing: &Preparations{}, Specs: func() *ledger.Specs { return &ledger.Specs{} }}}
+		time.AfterFunc(delay, func() { close(p.holds.take("main").began) })
+		if unfinished, isHeld, err := p.AttemptPause(t.Context(), "main", 1, length); unfinished > 0 || !isHeld || err != nil {
+			t.Errorf("%d unfinished sessions, held: %t, %v", unfinished, isHeld, err)
+		}
+	})
 }

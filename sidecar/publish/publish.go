@@ -14,6 +14,7 @@ import (
 	"github.com/remora-ha/remora/failover/model"
 	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/internal/async"
+	"github.com/remora-ha/remora/internal/xslices"
 	"github.com/remora-ha/remora/kv"
 )
 
@@ -296,10 +297,7 @@ func (p *Publisher) recordDrift(k *publication, drift []topology.Change) {
 	if len(drift) == 0 {
 		return
 	}
-	k.Drift, k.DriftAt = nil, time.Now()
-	for _, c := range drift {
-		k.Drift = append(k.Drift, c.String())
-	}
+	k.Drift, k.DriftAt = xslices.Map(drift, topology.Change.String), time.Now()
 	p.log.Warn("another tool changed the published keys", "store", p.Store.Name, "keys", k.Drift)
 }
 

@@ -4,18 +4,17 @@ import (
 	"context"
 	"time"
 
+	"github.com/remora-ha/remora/failover/model/topology"
 	"github.com/remora-ha/remora/httpapi/peer"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Probe reads servers now, as the leader requested.
 func (s *Handlers) Probe(ctx context.Context, r peer.ProbeRequest) (peer.ProbeReply, error) {
-	reply := peer.ProbeReply{Node: s.Settings.Node}
 	views := s.Observer.ProbeNow(ctx, r.Servers, r.RefreshOnly)
 	now := time.Now()
-	for _, v := range views {
-		reply.Views = append(reply.Views, peer.Age(v, now))
-	}
-	return reply, nil
+	aged := xslices.Map(views, func(v topology.View) peer.AgedView { return peer.Age(v, now) })
+	return peer.ProbeReply{Node: s.Settings.Node, Views: aged}, nil
 }
 
 // SubmitReport receives the report of a sidecar. Only the leader accepts it.

@@ -48,7 +48,7 @@ func play(t *testing.T, ctx context.Context, n int, what ...Measurement) (report
 }
 
 func TestAReportJudgesAndAFailureKeepsWhatWasMeasured(t *testing.T) {
-	slow := Measurement{Name: "slow", Times: 3, NoServers: true, Run: func(_ context.Context, r *Run) error {
+	slow := Measurement{Name: "slow", Times: 3, IsOnce: true, Run: func(_ context.Context, r *Run) error {
 		r.SetLimit("time", 10, 25)
 		r.SetLimit("size", 5, 0)
 		for i := range r.N {
@@ -58,7 +58,7 @@ func TestAReportJudgesAndAFailureKeepsWhatWasMeasured(t *testing.T) {
 		r.Count("errors", 0)
 		return nil
 	}}
-	failing := Measurement{Name: "failing", NoServers: true, Run: func(_ context.Context, r *Run) error {
+	failing := Measurement{Name: "failing", IsOnce: true, Run: func(_ context.Context, r *Run) error {
 		r.Add("size", "MB", 7)
 		return errors.New("the disk is full")
 	}}
@@ -87,11 +87,11 @@ func TestAReportJudgesAndAFailureKeepsWhatWasMeasured(t *testing.T) {
 func TestAnInterruptedRunIsReported(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	never := Measurement{Name: "never", NoServers: true, Run: func(context.Context, *Run) error {
+	never := Measurement{Name: "never", IsOnce: true, Run: func(context.Context, *Run) error {
 		t.Error("played after the interruption")
 		return nil
 	}}
-	report, _ := play(t, ctx, 0, Measurement{Name: "long", NoServers: true, Run: func(ctx context.Context, r *Run) error {
+	report, _ := play(t, ctx, 0, Measurement{Name: "long", IsOnce: true, Run: func(ctx context.Context, r *Run) error {
 		r.Add("size", "MB", 7)
 		interrupt()
 		<-ctx.Done()

@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -17,11 +18,13 @@ import (
 // longTests run only if they are named.
 func longTests() []Measurement {
 	return []Measurement{
-		{Name: "watch", About: "sidecars monitor a large fleet", Times: 1, NoServers: true, Run: atScale(scale.MeasureIdle)},
-		{Name: "rack", About: "many primaries die at once", Times: 1, NoServers: true, Run: atScale(scale.KillPrimaries)},
-		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, NoServers: true, Run: atScale(scale.StallAll)},
+		{Name: "watch", About: "sidecars monitor a large fleet", Times: 1, IsOnce: true, Run: atScale(scale.MeasureIdle)},
+		{Name: "growth", About: "the start and the cost of fleets with 1,000 and 3,000 servers", Times: 1, IsOnce: true,
+			Run: growth},
+		{Name: "rack", About: "many primaries die at once", Times: 1, IsOnce: true, Run: atScale(scale.KillPrimaries)},
+		{Name: "stall", About: "all servers of a large fleet pause", Times: 1, IsOnce: true, Run: atScale(scale.StallAll)},
 		{Name: "interfaces", About: "the CLI, both APIs, the metrics and the web UI with 30 and 300 clusters", Times: 1,
-			NoServers: true, Run: interfaces},
+			IsOnce: true, Run: interfaces},
 		{Name: "tables", About: "commands on servers with 1,000 and 10,000 tables", Times: 5, Run: manyTables},
 		{Name: "agents", About: "switchovers with 3, 50 and 500 agents", Times: 10, Run: manyAgents},
 		{Name: "large", About: "servers with 20,000 tables, 20,000 events and 2,000 sessions", Times: 1, Run: large},
@@ -63,9 +66,22 @@ func interfaces(ctx context.Context, r *Run) error {
 	return nil
 }
 
+// growth watches two fleets with three sidecars, and three servers in each cluster.
+func growth(ctx context.Context, r *Run) error {
+	r.opts.Scale.Sidecars, r.opts.Scale.Kills, r.opts.For = 3, 1, 10*time.Second
+	for _, clusters := range []int{333, 1000} {
+		r.opts.Scale.Clusters, r.opts.Scale.Servers = clusters, 3*clusters
+		r.size = fmt.Sprintf(", %d clusters", clusters)
+		if err := atScale(scale.MeasureIdle)(ctx, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *Run) addScale(report *scale.Report, isFirst bool) {
 	for _, f := range report.Figures {
-		r.Add(f.Name, f.Unit, f.Value)
+		r.Add(f.Name+r.size, f.Unit, f.Value)
 	}
 	for _, text := range report.Unknown {
 		r.Note("no endpoint understood: %s", text)
@@ -76,7 +92,7 @@ func (r *Run) addScale(report *scale.Report, isFirst bool) {
 	r.Proxies = report.Proxies
 	r.Note("%d servers in %d clusters, %d sidecars", report.Servers, report.Clusters, report.Sidecars)
 	for _, name := range slices.Sorted(maps.Keys(report.Limits)) {
-		r.SetLimit(name, 0, report.Limits[name])
+		r.SetLimit(name+r.size, 0, report.Limits[name])
 	}
 }
 

@@ -100,7 +100,7 @@ func (c contest) playPeer(ctx context.Context, r *Run, name, program string,
 	for _, e := range xslices.Filter(c.events, func(e event) bool { return !e.needsRemora }) {
 		labs := 1
 		if e.fault != nil {
-			labs, e.mostRounds = min(r.N, cmp.Or(e.mostRounds, r.N)), 1
+			labs, e.mostRounds = min(r.N, cmp.Or(e.mostRounds, r.opts.PeerFaults, r.N)), 1
 		}
 		events = append(events, slices.Repeat([]event{e}, labs)...)
 	}
@@ -121,8 +121,12 @@ func (c contest) playPeer(ctx context.Context, r *Run, name, program string,
 	}
 }
 
-// peerRoundLimit ends the wait for a peer that has given up.
-const peerRoundLimit = time.Minute
+const (
+	// peerRoundLimit ends the wait for a peer that has given up.
+	peerRoundLimit = time.Minute
+	// endOfRecovery is how long a peer still changes the servers after the first write.
+	endOfRecovery = time.Second
+)
 
 func (c contest) playRemora(ctx context.Context, r *Run, l *lab.Lab, isStateless bool) error {
 	var f *fleet.Fleet
@@ -220,6 +224,9 @@ func (t *contestant) measure(ctx context.Context, r *Run, l *lab.Lab, clients la
 	r.Count(name+": client errors", len(seen.Failures))
 	if took > 0 {
 		r.AddTime(name+": command", took)
+	}
+	if t.remora == nil && e.fault != nil { // its next round has new servers
+		restore = func(ctx context.Context) error { return wait(ctx, endOfRecovery) }
 	}
 	return cmp.Or(restore(ctx), t.addEdits(ctx, r, name, lab.Interval{From: began, To: seen.To}))
 }

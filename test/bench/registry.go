@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,8 +15,9 @@ type Measurement struct {
 	About string
 	// Times is the default number of repetitions.
 	Times int
-	// NoServers means that it uses simulated endpoints, so it runs once and not for each flavor.
-	NoServers bool
+	// IsOnce means that it runs only with the first flavor, and is compared with no other build. That
+	// is so with simulated servers.
+	IsOnce bool
 	// Run performs the measurement and records its figures. Figures from before an error are
 	// reported.
 	Run func(context.Context, *Run) error
@@ -26,8 +28,24 @@ func Measurements() []Measurement {
 	return slices.Concat(blows(), cuts(), switchovers(), withDelay(), contests(), busyMeasurements(), longTests())
 }
 
-// Select finds measurements by name, in the order of the registry; no names select the outages.
+// documented returns the measurements of docs/internals/benchmarks.md. The comparisons come first.
+func documented() ([]Measurement, error) {
+	const mostRounds = 5
+	comparisons, err := Select([]string{"peers", "peers-30ms"})
+	others, othersErr := Select([]string{"two-kill", "two-kill-replica", "leader", "cut-lease", "idle", "growth",
+		"interfaces", "tables"})
+	for i := range others {
+		others[i].IsOnce, others[i].Times = true, min(others[i].Times, mostRounds)
+	}
+	return append(comparisons, others...), errors.Join(err, othersErr)
+}
+
+// Select finds measurements by name, in the order of the registry. No names select the outages, and
+// "documented" selects those that the manual shows.
 func Select(names []string) ([]Measurement, error) {
+	if slices.Equal(names, []string{"documented"}) {
+		return documented()
+	}
 	all := Measurements()
 	if len(names) == 0 {
 		return all[:len(all)-len(longTests())], nil

@@ -24,6 +24,8 @@ type Options struct {
 	Name     string       // of the files that the report is written to, without .json and .svg
 	Logf     func(format string, args ...any)
 
+	PeerFaults int // the most rounds of each fault of a peer; 0 for as many as Remora has
+
 	Async, TLS bool // between hosts: without semi-sync, and with encrypted connections to the servers
 
 	For          time.Duration // how long a long test lasts; 0 for its default
@@ -46,8 +48,9 @@ type Run struct {
 	Binary      string // the remora program; empty: it is built
 
 	opts        Options
-	hasReads    bool // a long read runs on each server
-	acceptsLoss bool // the measurement has a setting with which a failover can lose transactions
+	size        string // ends the names of figures, if a measurement has several sizes
+	hasReads    bool   // a long read runs on each server
+	acceptsLoss bool   // the measurement has a setting with which a failover can lose transactions
 }
 
 // Progress prints a progress message.
@@ -65,17 +68,17 @@ func RunAll(ctx context.Context, opts Options) (*Report, error) {
 	}
 	for i, flavor := range opts.Flavors {
 		for _, m := range opts.What {
-			if m.NoServers && i > 0 {
+			if m.IsOnce && i > 0 {
 				continue
 			}
 			if ctx.Err() != nil {
 				return report, context.Cause(ctx)
 			}
 			report.Results = append(report.Results, playOne(ctx, opts, m, flavor, false, ""))
-			if opts.Compare && !m.NoServers {
+			if opts.Compare && !m.IsOnce {
 				report.Results = append(report.Results, playOne(ctx, opts, m, flavor, true, ""))
 			}
-			if opts.Baseline != "" && !m.NoServers {
+			if opts.Baseline != "" && !m.IsOnce {
 				report.Results = append(report.Results, playOne(ctx, opts, m, flavor, false, opts.Baseline))
 			}
 			report.Ended = time.Now()

@@ -34,7 +34,8 @@ func timeCommands(ctx context.Context, r *Run, l *lab.Lab, tables int) error {
 		return err
 	}
 	remora := applications.Remora{Fleet: s.f}
-	for _, command := range []string{"status", "doctor", "switchover main --dry-run", "switchover main"} {
+	for _, command := range []string{"status", "doctor", "cluster manage main --dry-run",
+		"switchover main --dry-run", "switchover main"} {
 		for range r.N {
 			took, err := remora.Command(ctx, strings.Fields(command)...)
 			exit := new(exec.ExitError)

@@ -15,9 +15,8 @@ import (
 	"github.com/remora-ha/remora/test/suite"
 )
 
-// repetitions marks one of the long tests behind docs/internals/benchmarks.md, and returns how
-// often it plays its fault: all times in the nightly run, and otherwise a fifth. REMORA_N
-// replaces that.
+// repetitions marks one of the long tests that measure, and returns how often it plays its fault:
+// all times in the nightly run, and otherwise a fifth. REMORA_N replaces that.
 func repetitions(t *testing.T, times int) int {
 	t.Helper()
 	suite.Long(t, "it measures many rounds")

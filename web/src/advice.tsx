@@ -65,17 +65,20 @@ const settling = 2000;
 
 /**
  * Returns the advice to show. In the first moments of an outage, the sidecars have not yet seen
- * enough for an automatic failover. So advice to force one has to last before it appears.
+ * enough for an automatic failover. So work for a person has to last before it appears.
  */
-export function useSettledAdvice(list: Advice[] | undefined, since: string | undefined): Advice[] {
-  const hasFailover = !!list?.some(({ kind }) => kind === 'failover');
+export function useSettledAdvice(list: Advice[] = [], since = ''): Advice[] {
+  const age = now() - Date.parse(since); // NaN without an outage
+  const hasFailover = list.some(({ kind }) => kind === 'failover');
+  const isEarly = age < settling && list.some(({ kind }) => kind !== 'wait');
+  const mayEnd = hasFailover || isEarly;
   const [hasLasted, setHasLasted] = useState(false);
   useEffect(() => {
     setHasLasted(false);
-    if (!hasFailover) return;
+    if (!mayEnd) return;
     const timer = setTimeout(() => setHasLasted(true), settling);
     return () => clearTimeout(timer);
-  }, [hasFailover]);
-  const isOldOutage = now() - Date.parse(since ?? '') > 15 * settling;
-  return hasFailover && !hasLasted && !isOldOutage ? [] : (list ?? []);
+  }, [mayEnd, hasFailover]);
+  const isOldOutage = age > 15 * settling;
+  return mayEnd && !hasLasted && !isOldOutage ? list.filter(({ kind }) => kind === 'wait') : list;
 }

@@ -146,7 +146,12 @@ function Details({ answer }: { answer: Answer }): JSX.Element {
           known && (
             <>
               {isFine && <span>Nobody has to act.</span>}
-              {activity && <span class="act">Remora: {prose(activity)} </span>}
+              {activity && (
+                <span class="act">
+                  {!activity.startsWith('Remora ') && 'Remora: '}
+                  {prose(activity)}{' '}
+                </span>
+              )}
               <Steps actions={actions} cluster={cluster} />
               <div class="do">
                 {recovery && isElsewhere(recoveryLink(recovery)) && (

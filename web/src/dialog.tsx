@@ -187,7 +187,7 @@ function useModal(): { current: HTMLDialogElement | null } {
 
 /** Back leaves the dialog, and not the page behind it. */
 function useBack(leave: () => void): void {
-  useEffect(() => {
+  useLayoutEffect(() => {
     const { navigation } = window as { navigation?: EventTarget }; // older browsers lack it
     const intercept = (event: Event & { navigationType?: string }): void => {
       if (event.navigationType !== 'traverse' || !event.cancelable) return;

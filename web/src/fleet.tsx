@@ -44,15 +44,19 @@ export function FleetPage(): JSX.Element {
   const words = search.toLowerCase().split(/\s+/).filter(Boolean);
   const chosen = filters.find(([name]) => name === state) ?? filters[0]!;
   const shown = rows.filter((row) => chosen[2](row) && matches(row, words));
+  const routesAll = rows.every((row) => !row.observed && row.availability.possible !== 'standby');
   const allPaused = rows.some((row) => pausesOf(row.paused).some(({ fleet }) => fleet));
   return (
     <Page nav="/ui/" live={live}>
       <ul class="tiles" aria-label="Summary">
         <Count
-          label="Available clusters"
+          label={routesAll ? 'Serving writes and reads' : 'Available clusters'}
           tones={rows.map(({ availability: x }) => (x.has_no_reader ? 'bad' : toneOf(x)))}
         />
-        <Count label="Ready for a failover" tones={rows.map((row) => levelOf(row)[0])} />
+        <Count
+          label="Ready for a failover"
+          tones={rows.map((row) => levelOf(row, !live.data?.availability.has_no_leader)[0])}
+        />
         <Count label="Clusters without problems" tones={rows.map((row) => (isProblem(row) ? 'warn' : 'ok'))} />
         <Count
           label="Voters that report"

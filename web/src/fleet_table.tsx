@@ -1,6 +1,7 @@
 // The table of clusters. Of a long list, only the visible rows are in the document.
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useContext, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { Acting } from './acting';
 import { toneOf } from './answer';
 import { capital, time } from './format';
 import { clusterLink, recoveryLink } from './router';
@@ -88,7 +89,7 @@ const words: Record<string, string> = {
 
 function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
   const tone = row.availability.has_no_reader ? 'bad' : toneOf(row.availability);
-  const [level, readiness] = levelOf(row);
+  const [level, readiness] = levelOf(row, useContext(Acting).hasLeader);
   const quiet = row.state === 'Healthy' && !row.paused && !row.observed && !row.activity;
   return (
     <tr data-row aria-rowindex={index}>
@@ -98,6 +99,7 @@ function ClusterRow({ row, index }: { row: Row; index: number }): JSX.Element {
         </a>
       </td>
       <td class="writes">
+        <span class="narrow muted">Writes: </span>
         <Status tone={tone}>
           {words[row.availability.possible] ?? 'Not known'}
           {row.availability.has_no_reader && ', no reads'}

@@ -80,6 +80,8 @@ function follow<T>(path: string, apply: Apply<T>, redraw: () => void): () => voi
     show();
   };
   const confirm = (at: number): void => {
+    // Another page must not return to an answer that is older than this one.
+    for (const other of kept.values()) if (other !== last) other.expires = 0;
     last.arrived = Date.now();
     last.dataAt = Math.max(last.dataAt, at);
     if (last.arrived - at < maxDelay || stateOf(path).isCurrent) {

@@ -12,7 +12,7 @@ export function ClusterMap({ cluster }: { cluster: Cluster }): JSX.Element {
   const map = useRef<HTMLDivElement>(null);
   const [lines, setLines] = useState<Line[]>([]);
   const [dragging, setDragging] = useState(false);
-  const mayMove = !!useAction('move') && !cluster.observed;
+  const mayMove = !!useAction('move') && !cluster.observed && !cluster.availability.has_no_leader;
   const draw = (): void => {
     const next = drawLines(map.current!);
     setLines((old) => (JSON.stringify(old) === JSON.stringify(next) ? old : next));
@@ -78,7 +78,10 @@ export function proxyState(proxy: Proxy, cluster: Cluster): [Tone, string, strin
   if (proxy.lease_expired || proxy.silent || !proxy.seen) return ['bad', 'Sidecar not reporting', last];
   if (cluster.observed) return ['unknown', 'Not managed', `writes to ${writer}`];
   if (proxy.conflict) return ['bad', 'Conflict', 'managed by another tool'];
-  if (epoch < cluster.epoch) return ['bad', 'Behind', `an old route, with writes to ${writer}`];
+  if (epoch < cluster.epoch) {
+    const isLate = cluster.findings?.some(({ code, node }) => code === 'ProxyBehind' && node === proxy.node);
+    return isLate ? ['bad', 'Behind', `an old route, with writes to ${writer}`] : ['info', 'Updating', last];
+  }
   if (proxy.mode === 'paused') return ['warn', 'Writes paused', `for ${writer}`];
   if (proxy.mode === 'fenced' || !proxy.writer) return ['warn', 'Sends no writes', 'it is fenced'];
   const down = cluster.servers?.some(({ addr, reach }) => addr === writer && reach === 'down');
@@ -131,7 +134,13 @@ function Proxies({ cluster }: { cluster: Cluster }): JSX.Element {
           {tone !== 'ok' && proxy.error && <small>{proxy.error}</small>}
         </li>
       ))}
-      {states.length === 0 && <li class="muted">No proxy has reported.</li>}
+      {states.length === 0 && (
+        <li class="muted">
+          {cluster.availability.has_no_leader
+            ? 'Only a leader gets the reports of the proxies.'
+            : 'No proxy has reported.'}
+        </li>
+      )}
     </ul>
   );
 }
@@ -168,6 +177,7 @@ function Server({
     onDrop: dropped,
   };
   const drag = move &&
+    !cluster.availability.has_no_leader &&
     !primary &&
     server.role === 'replica' && {
       draggable: true,

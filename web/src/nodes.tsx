@@ -17,6 +17,7 @@ const sidecars: Record<string, [Tone, string]> = {
 };
 const proxies: Record<string, [Tone, string]> = {
   current: ['ok', 'Up to date'],
+  applying: ['info', 'Updating'],
   behind: ['bad', 'Behind'],
   none: ['ok', 'No proxy'],
   open: ['ok', 'Sends writes'],

@@ -1,7 +1,7 @@
 // A failover or switchover: live while it runs, and the permanent record after it.
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ApiError, get, urlOf } from './api';
+import { ApiError, get, isTransient, urlOf } from './api';
 import { capital, exact, minute, sentence } from './format';
 import { useCluster, useFleet } from './live';
 import { useLoad } from './load';
@@ -36,6 +36,18 @@ export function stopped({ writes, intent }: Recovery): string {
 /** "nothing", "3 transactions", or "–" if it never ran. */
 export const lostWords = ({ loss }: Recovery): string => (loss ? loss.summary || '–' : 'not known yet');
 
+/** Without a leader, a node still answers with its own copy of the history. */
+async function readRecord(id: string, signal: AbortSignal): Promise<Recovery> {
+  try {
+    return await get('/v1/recoveries/{id}', { path: { id }, signal });
+  } catch (error) {
+    if (!isTransient(error)) throw error;
+    const record = (await get('/v1/recoveries', { signal })).find(({ intent }) => intent.id === id);
+    if (!record) throw error;
+    return record;
+  }
+}
+
 export function RecoveryPage({ id }: { id: string }): JSX.Element {
   const [name, setName] = useState(''); // only the record knows the cluster
   const live = useCluster(name);
@@ -45,11 +57,7 @@ export function RecoveryPage({ id }: { id: string }): JSX.Element {
   const open = cluster?.recovery?.intent.id === id ? cluster.recovery : undefined;
   const last = cluster?.last?.intent.id === id ? cluster.last : undefined;
   // The record is read again when the recovery or its hooks end, or when more losses are known.
-  const record = useLoad(
-    (signal) => get('/v1/recoveries/{id}', { path: { id }, signal }),
-    [id, !!open, JSON.stringify(last)],
-    { every: 5000 },
-  );
+  const record = useLoad((signal) => readRecord(id, signal), [id, !!open, JSON.stringify(last)], { every: 5000 });
   useEffect(() => setName(record.data?.intent.cluster ?? ''), [record.data?.intent.cluster]);
   const isUnknown = record.error instanceof ApiError && record.error.status === 404;
   const recovery = open ? { ...open, loss: { summary: 'not known yet' } } : record.data;

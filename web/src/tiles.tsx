@@ -1,6 +1,6 @@
 // The row of tiles at the top of a page: one colour and a few words for each question.
 import type { ComponentChildren, JSX } from 'preact';
-import { duration, exact, seconds } from './format';
+import { duration, seconds, time } from './format';
 import { proxyState } from './map';
 import { serverState } from './server';
 import type { ClusterStatus as Cluster } from './types';
@@ -43,7 +43,7 @@ export function Count({ label, tones }: { label: string; tones: Tone[] }): JSX.E
     <Tile
       label={label}
       tone={worstFirst.find((tone) => tones.includes(tone)) ?? 'ok'}
-      value={`${well} of ${tones.length}`}>
+      value={tones.every((tone) => tone === 'unknown') ? 'Not known' : `${well} of ${tones.length}`}>
       {tones.length <= 24 && (
         <span class="segments" aria-hidden="true">
           {tones.map((tone, i) => (
@@ -63,15 +63,16 @@ const levels: Record<string, [Tone, string]> = {
 };
 
 /** The level of the readiness, in words. */
-export const levelOf = ({ readiness }: { readiness?: { level: string } }): [Tone, string] =>
-  levels[readiness?.level ?? ''] ?? ['unknown', 'Not known'];
+export const levelOf = ({ readiness }: { readiness?: { level: string } }, hasLeader: boolean): [Tone, string] =>
+  !hasLeader ? ['bad', 'No leader'] : (levels[readiness?.level ?? ''] ?? ['unknown', 'Not known']);
 
 function Readiness({ cluster }: { cluster: Cluster }): JSX.Element {
   const { readiness, recovery, paused, observed } = cluster;
   const label = 'Automatic failover';
   if (recovery?.intent.kind === 'failover') return <Tile label={label} tone="info" value="In progress" />;
   if (paused || observed) return <Tile label={label} tone="paused" value={observed ? 'Off' : 'Paused'} />;
-  const [tone, value] = levelOf(cluster);
+  const [tone, value] = levelOf(cluster, !cluster.availability.has_no_leader);
+  if (cluster.availability.has_no_leader) return <Tile label={label} tone={tone} value={value} />;
   const reason = /:\s(.*)$/s.exec(readiness?.message ?? '')?.[1];
   return (
     <Tile label={label} tone={tone} value={value}>
@@ -97,8 +98,8 @@ function FailoverTime({ cluster: { readiness, findings } }: { cluster: Cluster }
       </Tile>
     );
   }
-  const [least, expected, most] = [outage.least, outage.expected, outage.most].map((time) =>
-    duration(seconds(time) ?? 0),
+  const [least, expected, most] = [outage.least, outage.expected, outage.most].map((bound) =>
+    duration(seconds(bound) ?? 0),
   );
   const isSlow = findings?.some(({ code }) => code === 'FailoverWouldBeSlow');
   return (
@@ -113,7 +114,7 @@ function Durability({ cluster }: { cluster: Cluster }): JSX.Element {
   if (cluster.alone_since) {
     return (
       <Tile label="Durability" tone="warn" value="Alone">
-        Commits since {exact(cluster.alone_since)} may exist only on the primary.
+        Commits since {time(cluster.alone_since)}&nbsp;UTC may exist only on the primary.
       </Tile>
     );
   }

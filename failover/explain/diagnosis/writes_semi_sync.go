@@ -90,6 +90,9 @@ func whyReplicasAreAway(c *assess.Cluster) absence {
 		switch src, stops := s.StoppedChannel(); {
 		case !s.Fresh():
 			away, starts = append(away, s.Addr), append(starts, restoreServer(c, s))
+		case src != nil && isStoppedByRecovery(c, s, src):
+			stopped, actions = append(stopped, s.Addr), append(actions, advice.Wait.Now().Saying(
+				"Remora is connecting the replicas to the primary"))
 		case s.IsDetachedByHand() && s.Record.Manual.IsSuspended():
 			causes = append(causes, fmt.Sprintf("A person has removed the replication source of %s.", s.Addr))
 			actions = append(actions, advice.AttachReplica.On(s.Addr))

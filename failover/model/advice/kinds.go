@@ -1,6 +1,10 @@
 package advice
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/remora-ha/remora/internal/xslices"
+)
 
 // Kind identifies an action. docs/reference/messages.md#actions lists all kinds.
 type Kind string
@@ -214,8 +218,6 @@ func Kinds() []Info { return slices.Clone(kinds) }
 
 // Info returns the row of a kind; the zero value for an unknown one.
 func (k Kind) Info() Info {
-	if n := slices.IndexFunc(kinds, func(x Info) bool { return x.Kind == k }); n >= 0 {
-		return kinds[n]
-	}
-	return Info{}
+	x, _ := xslices.Find(kinds, func(x Info) bool { return x.Kind == k })
+	return x
 }

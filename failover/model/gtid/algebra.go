@@ -53,10 +53,8 @@ func (a Set) Subtract(b Set) Set {
 		}
 		if t == nil {
 			out = append(out, *s)
-		} else {
-			if spans := subtractSpans(s.spans, t.spans); len(spans) > 0 {
-				out = append(out, stream{s.origin, spans})
-			}
+		} else if spans := subtractSpans(s.spans, t.spans); len(spans) > 0 {
+			out = append(out, stream{s.origin, spans})
 		}
 		return true
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/remora-ha/remora/failover/model/gtid"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Identity identifies a server, also after a restart or with another address. A MySQL server has a
@@ -170,10 +171,8 @@ func otherServer(known Identity, found *State) string {
 // ServerLike returns the server from which a reading is, whatever its address; empty if it is
 // from another server.
 func (s *Snapshot) ServerLike(st *State) Addr {
-	for _, server := range s.Servers {
-		if server.State != nil && server.State.SameServer(st) && server.State.Machine == st.Machine {
-			return server.Addr
-		}
-	}
-	return ""
+	like, _ := xslices.Find(s.Servers, func(server Server) bool {
+		return server.State != nil && server.State.SameServer(st) && server.State.Machine == st.Machine
+	})
+	return like.Addr
 }

@@ -1,8 +1,11 @@
 package topology
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Sorted returns a sorted copy of the snapshot: servers by address, their views by observer,
@@ -87,10 +90,7 @@ func (s *Snapshot) SourceOfChannel(src *Source) Addr {
 		}
 		found = s.Servers[n].Addr
 	}
-	if found == "" {
-		return named
-	}
-	return found
+	return cmp.Or(found, named)
 }
 
 // SourceOf returns the source of a server on its default channel. It is empty if the server is
@@ -109,12 +109,7 @@ func (s *Snapshot) ChannelTo(server *Server, source Addr) *Source {
 	if server == nil || server.State == nil || source == "" {
 		return nil
 	}
-	for n := range server.State.Sources {
-		if s.SourceOfChannel(&server.State.Sources[n]) == source {
-			return &server.State.Sources[n]
-		}
-	}
-	return nil
+	return xslices.FindPointer(server.State.Sources, func(src *Source) bool { return s.SourceOfChannel(src) == source })
 }
 
 // RootOf follows the sources from a server to the last one. This is a server without a

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Snapshot is everything that the leader knows of a cluster at one time: the combined views of the
@@ -282,12 +284,9 @@ type ServerFailure struct {
 
 // FailureAt returns why the proxy cannot use a server as its writer or reader; nil if it can.
 func (p Proxy) FailureAt(a Addr, asWriter bool) *ServerFailure {
-	for n := range p.Failures {
-		if x := &p.Failures[n]; x.Server == a && x.Writer == asWriter && !p.Silent {
-			return x
-		}
-	}
-	return nil
+	return xslices.FindPointer(p.Failures, func(x *ServerFailure) bool {
+		return x.Server == a && x.Writer == asWriter && !p.Silent
+	})
 }
 
 // AlwaysFails reports whether no statement of the proxy reaches a server as its writer or reader.

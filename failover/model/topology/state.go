@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/reason"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // State is one complete reading of a server.
@@ -384,12 +386,7 @@ func (s *State) Source() *Source {
 	if s == nil || len(s.Sources) == 0 {
 		return nil
 	}
-	for i := range s.Sources {
-		if s.Sources[i].Channel == "" {
-			return &s.Sources[i]
-		}
-	}
-	return &s.Sources[0]
+	return cmp.Or(xslices.FindPointer(s.Sources, func(src *Source) bool { return src.Channel == "" }), &s.Sources[0])
 }
 
 // Received returns all transactions that the server has received, also those that are only in

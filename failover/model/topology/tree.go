@@ -3,6 +3,8 @@ package topology
 import (
 	"slices"
 	"strings"
+
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Node is a server in the replication tree.
@@ -68,9 +70,7 @@ func Tree(s *Snapshot) []*Node {
 func (s *Snapshot) subtree(a, parent Addr, children map[Addr][]Addr, rings map[Addr]bool) *Node {
 	n := &Node{Addr: a, Server: s.Server(a), Ring: rings[a]}
 	n.Channel = s.ChannelTo(n.Server, parent)
-	for _, child := range children[a] {
-		n.Children = append(n.Children, s.subtree(child, a, children, rings))
-	}
+	n.Children = xslices.Map(children[a], func(child Addr) *Node { return s.subtree(child, a, children, rings) })
 	return n
 }
 

@@ -202,6 +202,8 @@ func decideOpen(c *assess.Cluster) model.Decision {
 			next = "Remora is recording the result"
 		case step.Kind == model.FenceProxies && len(stages[0]) == 1:
 			next = "Remora is waiting for the proxies to stop writes"
+		case step.Kind == model.FenceProxies:
+			next = fmt.Sprintf("Remora is stopping writes on the proxies, and running these steps: %s", stages[0][1:])
 		}
 		next += plan.DescribeFailure(c, stages[0])
 		if s := Applying(c, stages[0]); s != nil { // an attempt that times out is no failure

@@ -109,10 +109,7 @@ func RequestReason(c *assess.Cluster, isForced bool) string {
 }
 
 func byWhom(req *model.Request) string {
-	if req.By == "" {
-		return "an operator"
-	}
-	return req.By
+	return cmp.Or(req.By, "an operator")
 }
 
 // stoppedReplicas lists the replicas of the primary that are unreadable or have a stopped thread.

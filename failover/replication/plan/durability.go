@@ -79,7 +79,8 @@ func stopStep(p *Planner, s *assess.Server) (model.Step, bool) {
 // fence these are only the proxies that report, and only for a short time.
 func proxiesToAwait(p *Planner) (nodes []string, why string) {
 	missing := p.unfencedProxies()
-	if p.replacesFailedPrimary && !p.Primary.Fresh() && (p.Policy.Durability != policy.SemiSync || !isEarly(p)) {
+	mayGetFence := isEarly(p) && p.WhyNoDurabilityFence() == nil
+	if p.replacesFailedPrimary && !p.Primary.Fresh() && !mayGetFence {
 		// The old primary sends nothing more, so both waits for a silent proxy can run at the same
 		// time, see [Planner.fenceSilentProxies].
 		silent := p.ProxiesKeepingRoute()

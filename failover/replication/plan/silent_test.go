@@ -117,3 +117,13 @@ func TestAFailoverDoesNotRejoinAnOldPrimaryThatMayGetWrites(t *testing.T) {
 		s2.Epoch, s2.Writer = scene.RouteEpoch, scene.At("a")
 	}
 }
+
+func TestAFailoverWaitsForNoFenceThatCannotHold(t *testing.T) {
+	b := scene.Three().SemiSync(1).SilentProxy("a", "b", "c")
+	b.ChangeSemiSync("a", func(s *topology.SemiSync) { s.Timeout = topology.Duration(10 * time.Second) })
+	stopReceivers(acknowledge(b.Kill("a").Begin()), "b", "c")
+	b.ProxyOf("s2").LeaseExpired = false
+	if first := firstStep(b); first.Kind == model.FenceProxies {
+		t.Errorf("the wait for the silent proxy begins before the replicas have left: %s", first.Reason)
+	}
+}

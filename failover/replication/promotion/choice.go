@@ -10,6 +10,7 @@ import (
 	"github.com/remora-ha/remora/failover/model/gtid"
 	"github.com/remora-ha/remora/failover/model/policy"
 	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/internal/xslices"
 )
 
 // Choice is the new primary with its donor and the expected loss, or the reasons why no server
@@ -211,12 +212,8 @@ func (s *selection) Keep(a topology.Addr) Choice {
 }
 
 func (s *selection) Find(a topology.Addr) *Candidate {
-	for _, x := range s.All {
-		if x.Addr == a {
-			return x
-		}
-	}
-	return nil
+	x, _ := xslices.Find(s.All, func(x *Candidate) bool { return x.Addr == a })
+	return x
 }
 
 // DataSources are the candidates whose transactions count: readable, of this cluster, without

@@ -14,7 +14,7 @@ import (
 	"github.com/remora-ha/remora/internal/xslices"
 )
 
-// These values come from docs/internals/benchmarks.md.
+// These values come from `make bench WHAT=kill,busy-kill,backlog-kill`.
 const (
 	// stepsTime and stepsRoundTrips are what a failover takes if no replica lags.
 	stepsTime, stepsRoundTrips = 200 * time.Millisecond, 25

@@ -154,7 +154,7 @@ func (p *Preparer) attemptPause(ctx context.Context, primary topology.Addr, leng
 	ofAgents := hold // nobody ends it early
 	ofAgents.For += topology.Duration(model.HoldOpening / 2)
 	p.Background.Go(func() { p.HoldAgents(ctx, p.Cluster, ofAgents) })
-	bounded, cancel := context.WithTimeout(ctx, length+model.PauseHandover/4)
+	bounded, cancel := context.WithTimeout(ctx, model.HoldStart+length+model.PauseHandover/4)
 	defer cancel()
 	replies, unread := p.askToPause(bounded, peer.AttemptRequest{Hold: hold})
 	unfinished := 0

@@ -85,22 +85,22 @@ type Preparer struct {
 	hasSeenIdleWork atomic.Bool // before the last switchover; see [Preparer.WatchClients]
 }
 
-// Prepare prepares all proxies. If the switchover is not possible, it returns false without doing
-// that. It does not take the cluster's lock (turn), so a failover can start meanwhile.
-func (p *Preparer) Prepare(ctx context.Context, r *model.Request) bool {
-	c := p.AwaitReady(ctx, r)
+// PrepareIfPossible prepares all proxies. If the requested switchover is not possible, it returns
+// false without doing that. It does not take the cluster's lock (turn), so a failover can start
+// meanwhile.
+func (p *Preparer) PrepareIfPossible(ctx context.Context, c *model.Input) bool {
 	cl := p.Raft.State().Clusters[p.Cluster]
-	if cl.Intent != nil || FindRecovery(cl, r.ID) != nil {
+	if cl.Intent != nil || FindRecovery(cl, c.Request.ID) != nil {
 		return false
 	}
-	if d := decision.Decide(assess.Of(&c)); d.Intent == nil || d.Preparation != nil {
+	if d := decision.Decide(assess.Of(c)); d.Intent == nil || d.Preparation != nil {
 		return false
 	}
 	p.PrepareProxies(ctx)
 	return true
 }
 
-// PrepareProxies is prepare for a switchover that is known to be possible.
+// PrepareProxies is [Preparer.PrepareIfPossible] for a switchover that is known to be possible.
 func (p *Preparer) PrepareProxies(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()

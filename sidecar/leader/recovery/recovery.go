@@ -357,9 +357,7 @@ func (r *Recovery) record(res model.StepResult) {
 	if !res.Step.Optional || res.Step.BlocksWrites {
 		r.Runner.Attempts.Note(model.OwnerRecovery, res, nil)
 	}
-	if res.Step.Kind == model.Promote && res.Error == "" {
-		r.Memory.NotePromotion(res.Step.Target)
-	}
+	r.Memory.NoteStep(res, time.Now())
 	r.countFailedPromotion(res)
 	if goesOn {
 		return

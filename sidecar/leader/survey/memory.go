@@ -2,7 +2,6 @@ package survey
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -17,17 +16,18 @@ import (
 // ends with the term, so the next leader starts without it. Inputs share the lists, so a list is
 // replaced and never changed.
 type Memory struct {
-	mu        sync.Mutex
-	Findings  []model.ActiveFinding
-	restored  topology.Addr // see ExpectNewIdentity
-	Watch     model.ObservedWriter
-	claims    []model.Claim
-	symptoms  model.Symptoms
-	firstSeen model.FirstSeen
-	intent    uint64                       // epoch of the intent in seen
-	route     uint64                       // epoch of the route in seen
-	promoted  string                       // the intent and the server that this leader has promoted
-	sources   map[topology.Addr]seenSource // during the intent in seen
+	mu         sync.Mutex
+	Findings   []model.ActiveFinding
+	restored   topology.Addr // see ExpectNewIdentity
+	Watch      model.ObservedWriter
+	claims     []model.Claim
+	symptoms   model.Symptoms
+	firstSeen  model.FirstSeen
+	intent     uint64 // epoch of the intent in seen
+	route      uint64 // epoch of the route in seen
+	promoted   promotion
+	targetBoot string                       // of the target of the intent, in its last reading
+	sources    map[topology.Addr]seenSource // during the intent in seen
 }
 
 // seenSource is the source of a server, and when the leader first read it.
@@ -88,7 +88,7 @@ func (m *Memory) noteSources(c *model.Input, now time.Time) {
 	if in == nil || in.Epoch != m.intent {
 		return
 	}
-	c.FirstSeen.Unpromoted = m.promoted != fmt.Sprint(in.Epoch, in.To) && c.Snapshot.Route.Writer != in.To
+	m.notePromotion(c, now)
 	c.FirstSeen.Sources = map[topology.Addr]time.Time{}
 	for n := range c.Snapshot.Servers {
 		s := &c.Snapshot.Servers[n]
@@ -175,13 +175,6 @@ func findNoticed(list []model.ActiveFinding, n model.ActiveFinding) *model.Activ
 		}
 	}
 	return nil
-}
-
-// NotePromotion records that this leader has promoted a server for the open intent.
-func (m *Memory) NotePromotion(a topology.Addr) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.promoted = fmt.Sprint(m.intent, a)
 }
 
 // newIdentities returns the servers at whose addresses any server is accepted, because their data

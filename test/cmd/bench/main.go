@@ -33,6 +33,7 @@ func run() int {
 	var opts bench.Options
 	flag.BoolVar(&opts.Async, "async", false, "between hosts: replicate without semi-sync")
 	flag.BoolVar(&opts.TLS, "server-tls", false, "between hosts: encrypt the connections to the servers")
+	flag.IntVar(&opts.PeerFaults, "peer-faults", 0, "comparisons: the most rounds of each fault of a peer")
 	longTestFlags(&opts)
 	flag.Parse()
 	if *list {

@@ -1,0 +1,72 @@
+package survey_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/remora-ha/remora/failover/assess"
+	"github.com/remora-ha/remora/failover/model"
+	"github.com/remora-ha/remora/failover/model/topology"
+	"github.com/remora-ha/remora/failover/replication/plan"
+	"github.com/remora-ha/remora/sidecar/leader/survey"
+	"github.com/remora-ha/remora/test/scene"
+)
+
+// promoted returns a switchover from a to b just before its promotion, with a memory that has seen
+// the promotion succeed. So the reading of b is one that has arrived late.
+func promoted(t *testing.T) (*scene.Builder, *survey.Memory) {
+	t.Helper()
+	b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")}).Begin().Until(t, model.Promote)
+	m := &survey.Memory{}
+	m.NoteSeen(new(b.Case), b.Case.Snapshot.TakenAt)
+	m.NoteStep(model.StepResult{Step: model.Step{Kind: model.Promote, Target: scene.At("b")}}, b.Case.Snapshot.TakenAt)
+	return b, m
+}
+
+func firstStage(b *scene.Builder, m *survey.Memory) model.Stage {
+	c := b.Case
+	c.Snapshot.Servers = slices.Clone(c.Snapshot.Servers)
+	m.NoteSeen(&c, c.Snapshot.TakenAt)
+	return plan.Remaining(assess.Of(&c))[0]
+}
+
+func opensOldPrimary(stage model.Stage) bool {
+	return slices.ContainsFunc(stage, func(s model.Step) bool { return s.Kind == model.SetWritable })
+}
+
+func TestALateReadingOpensNoSecondWriter(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		b, m := promoted(t)
+		if random.IntN(2) == 0 { // it was read in the middle of the promotion
+			b.Inst("b").State.Sources = nil
+		}
+		if random.IntN(2) == 0 {
+			b.Case.Intent.CancelledBy = "an operator"
+		}
+		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt.Add(time.Duration(random.IntN(2000)) * time.Millisecond)
+		b.Pass(time.Duration(random.IntN(5000)) * time.Millisecond)
+		if stage := firstStage(b, m); opensOldPrimary(stage) {
+			t.Errorf("seed %d: %s", seed, stage)
+		}
+	}
+}
+
+func TestARollbackGoesOnAfterThePromotionHasEnded(t *testing.T) {
+	for name, end := range map[string]func(*scene.Builder, *survey.Memory){
+		"Remora has set the target read-only": func(b *scene.Builder, m *survey.Memory) {
+			m.NoteStep(model.StepResult{Step: model.Step{Kind: model.SetReadOnly, Target: scene.At("b")}}, b.Case.Snapshot.TakenAt)
+		},
+		"the target has restarted": func(b *scene.Builder, _ *survey.Memory) { b.Inst("b").State.Boot = "another" },
+		"the target is down":       func(b *scene.Builder, _ *survey.Memory) { b.Inst("b").Reach = topology.Down },
+	} {
+		b, m := promoted(t)
+		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt
+		end(b, m)
+		if stage := firstStage(b, m); !opensOldPrimary(stage) {
+			t.Errorf("%s: %s", name, stage)
+		}
+	}
+}
