@@ -34,16 +34,18 @@ type Client struct {
 	name  string // base without a password, for errors
 	token string
 	http  *http.Client
-	most  int                                  // the maximum size of a JSON response in bytes; 0: maxReply
-	via   func(context.Context, Request) error // see [Via]
+	most  int // the maximum size of a JSON response in bytes; 0: maxReply
+	via   Sender
 }
 
 // Request sends one request to a node.
 type Request func(ctx context.Context, node *Client) error
 
-// Via returns a client that passes each request to send, which chooses the node and may try
-// several. Such a client cannot read streams.
-func Via(send func(context.Context, Request) error) *Client { return &Client{via: send} }
+// Sender chooses the node for a request with an HTTP method, and may try several.
+type Sender func(ctx context.Context, method string, send Request) error
+
+// Via returns a client that passes each request to a Sender. Such a client cannot read streams.
+func Via(send Sender) *Client { return &Client{via: send} }
 
 // NewClient returns a client for the node at base, which is `host:port` or a URL. The token may be
 // empty. If transport is nil, the client uses http.DefaultTransport.
@@ -157,7 +159,7 @@ func (c *Client) Examine(ctx context.Context, cluster string) (r diagnostics.Rep
 // wraps the error of an expired context.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) error {
 	if c.via != nil {
-		return c.via(ctx, func(ctx context.Context, node *Client) error { return node.Do(ctx, method, path, in, out) })
+		return c.via(ctx, method, func(ctx context.Context, node *Client) error { return node.Do(ctx, method, path, in, out) })
 	}
 	if err := c.checkPath(path); err != nil {
 		return err

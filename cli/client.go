@@ -280,11 +280,10 @@ func (e *unansweredError) Error() string {
 	return b.String()
 }
 
-// note saves the last error of a sidecar. taint is true if the sidecar may have received the
+// note saves the last error of a sidecar. doubt is true if the sidecar may have received the
 // request.
 func (e *unansweredError) note(node string, err error) (doubt bool) {
-	var op *net.OpError
-	doubt = !errors.As(err, &op) || op.Op != "dial"
+	doubt = mayHaveArrived(err)
 	for i := range e.attempts {
 		if e.attempts[i].node == node {
 			e.attempts[i].err = err
@@ -334,7 +333,10 @@ func (f *fleet) ask(what string) *api.Client { return f.askOnce(what, "") }
 // has the exit code for that and ends with inDoubt. With an empty inDoubt it is
 // the same as ask.
 func (f *fleet) askOnce(what, inDoubt string) *api.Client {
-	return api.Via(func(ctx context.Context, send api.Request) error {
+	return api.Via(func(ctx context.Context, method string, send api.Request) error {
+		if method != http.MethodGet {
+			send = doubtingRefusals(send)
+		}
 		for began := time.Now(); ; {
 			if isLeaderless, err := f.askEach(ctx, what, inDoubt, send); !isLeaderless || !f.awaitElection(ctx, began) {
 				return err
@@ -355,7 +357,7 @@ func (f *fleet) askEach(ctx context.Context, what, inDoubt string, send api.Requ
 		case err == nil:
 			f.prefer(node)
 			return false, nil
-		case final(err):
+		case final(err), codeOf(err) == exitUnknown:
 			return false, f.refused(what, err)
 		case isHalted(err):
 			unanswered.note(node, err)

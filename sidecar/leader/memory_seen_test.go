@@ -50,7 +50,7 @@ func TestAPromotionIsRepeatedUntilThisLeaderHasDoneIt(t *testing.T) {
 	if !isUnpromoted("a:3306") || isUnpromoted(to) {
 		t.Error("want a promotion before the route is committed, and none afterwards")
 	}
-	m.NotePromotion(to)
+	m.NoteStep(model.StepResult{Step: model.Step{Kind: model.Promote, Target: to}}, time.Now())
 	if isUnpromoted("a:3306") {
 		t.Error("the promotion is repeated")
 	}

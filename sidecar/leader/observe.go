@@ -35,7 +35,7 @@ func (ctl *Controller) follow(ctx context.Context, c *assess.Cluster) bool {
 }
 
 // Manage ends the observe mode, or only says what that would change. `doctor` are the errors of
-// the doctor.
+// the doctor. A repetition, as after a lost answer, only waits for the proxies.
 func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	doctor []model.Refusal) (reply api.ManageReply,
 	err error) {
@@ -47,6 +47,10 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	c, unread := ctl.readAll(ctx, nil)
 	if c.AwaitsConsent {
 		return ctl.consent(ctx, c, r)
+	}
+	if !c.Observed && !r.DryRun && !r.IsAutomatic {
+		reply.ManagePlan = model.ManagePlan{Changes: []model.ManageChange{}, Refusals: []model.Refusal{}, Warnings: []string{}}
+		return reply, ctl.confirmManaged(ctx, c.Snapshot.Route.Epoch)
 	}
 	reply.ManagePlan = kind.Of(c).PlanManage(c)
 	reply.Refusals = decision.ManageRefusals(c, slices.Concat(reply.Refusals, doctor, unreadProxies(c)), r.Force)
@@ -78,13 +82,18 @@ func (ctl *Controller) Manage(ctx context.Context, r api.ManageRequest,
 	if r.IsAutomatic { // the next new cluster need not wait, and the status shows a proxy that is behind
 		return reply, nil
 	}
-	isApplied := func(p topology.Proxy) bool { return p.Epoch >= res.Epoch || p.RoutesNothing() }
+	return reply, ctl.confirmManaged(ctx, res.Epoch)
+}
+
+// confirmManaged waits until each proxy has applied a route of the managed cluster.
+func (ctl *Controller) confirmManaged(ctx context.Context, epoch uint64) error {
+	isApplied := func(p topology.Proxy) bool { return p.Epoch >= epoch || p.RoutesNothing() }
 	if behind := ctl.awaitProxies(ctx, isApplied); len(behind) > 0 {
-		return reply, fmt.Errorf("cluster %s is now managed, but ProxySQL on %s did not confirm the change within %s. "+
+		return fmt.Errorf("cluster %s is now managed, but ProxySQL on %s did not confirm the change within %s. "+
 			"A failover would wait for this confirmation; see `remora status`",
 			ctl.cluster, strings.Join(behind, ", "), manageTimeout)
 	}
-	return reply, nil
+	return nil
 }
 
 // Release returns the cluster to observe mode, or only says what that would change.

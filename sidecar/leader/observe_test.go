@@ -90,9 +90,9 @@ func TestATakeoverIsRefusedOnceAndThenRemoraRepairs(t *testing.T) {
 		if len(s.done()) == 0 {
 			t.Error("nothing was repaired after the takeover")
 		}
-		var refused *api.RefusedError
-		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, nil); !errors.As(err, &refused) {
-			t.Errorf("a second takeover: %v", err)
+		epoch := s.main().Route.Epoch
+		if _, err := ctl.Manage(t.Context(), api.ManageRequest{By: "ann"}, nil); err != nil || s.main().Route.Epoch != epoch {
+			t.Errorf("a repetition of the takeover: %v; the epoch was %d, and is %d", err, epoch, s.main().Route.Epoch)
 		}
 	})
 }

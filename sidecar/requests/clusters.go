@@ -39,7 +39,8 @@ func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageReque
 	}
 	var adoption diagnostics.Adoption
 	var refusals []model.Refusal
-	if (!r.Force || r.Corrects) && s.Observes(cluster) && s.Ports.Adapters(cluster).Examiner != nil {
+	needsFixes := r.Corrects && !r.DryRun // also if it repeats a request whose answer was lost
+	if (!r.Force || r.Corrects) && (s.Observes(cluster) || needsFixes) && s.Ports.Adapters(cluster).Examiner != nil {
 		collect := s.Checkup.FactsForUser
 		if r.IsAutomatic {
 			collect = s.Checkup.FactsForNewCluster

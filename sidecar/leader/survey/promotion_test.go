@@ -18,9 +18,14 @@ import (
 // the promotion succeed. So the reading of b is one that has arrived late.
 func promoted(t *testing.T) (*scene.Builder, *survey.Memory) {
 	t.Helper()
-	b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")}).Begin().Until(t, model.Promote)
+	b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")}).Begin()
 	m := &survey.Memory{}
-	m.NoteSeen(new(b.Case), b.Case.Snapshot.TakenAt)
+	for stage := firstStage(b, m); !has(stage, model.Promote); stage = firstStage(b, m) {
+		if has(stage, model.SetWritable) {
+			t.Fatalf("the switchover is rolled back: %s", stage)
+		}
+		b.Perform(stage)
+	}
 	m.NoteStep(model.StepResult{Step: model.Step{Kind: model.Promote, Target: scene.At("b")}}, b.Case.Snapshot.TakenAt)
 	return b, m
 }
@@ -32,8 +37,8 @@ func firstStage(b *scene.Builder, m *survey.Memory) model.Stage {
 	return plan.Remaining(assess.Of(&c))[0]
 }
 
-func opensOldPrimary(stage model.Stage) bool {
-	return slices.ContainsFunc(stage, func(s model.Step) bool { return s.Kind == model.SetWritable })
+func has(stage model.Stage, kind model.StepKind) bool {
+	return slices.ContainsFunc(stage, func(s model.Step) bool { return s.Kind == kind })
 }
 
 func TestALateReadingOpensNoSecondWriter(t *testing.T) {
@@ -48,7 +53,7 @@ func TestALateReadingOpensNoSecondWriter(t *testing.T) {
 		}
 		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt.Add(time.Duration(random.IntN(2000)) * time.Millisecond)
 		b.Pass(time.Duration(random.IntN(5000)) * time.Millisecond)
-		if stage := firstStage(b, m); opensOldPrimary(stage) {
+		if stage := firstStage(b, m); has(stage, model.SetWritable) {
 			t.Errorf("seed %d: %s", seed, stage)
 		}
 	}
@@ -65,7 +70,7 @@ func TestARollbackGoesOnAfterThePromotionHasEnded(t *testing.T) {
 		b, m := promoted(t)
 		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt
 		end(b, m)
-		if stage := firstStage(b, m); !opensOldPrimary(stage) {
+		if stage := firstStage(b, m); !has(stage, model.SetWritable) {
 			t.Errorf("%s: %s", name, stage)
 		}
 	}
