@@ -80,6 +80,33 @@ func TestATakeoverAppliesTheRoute(t *testing.T) {
 	})
 }
 
+// Each sidecar confirms the takeover in the ledger, so the ledger of a slower one is often behind.
+func TestATakeoverStopsNoWritesWhileTheLedgerCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newObserver()
+		after := f.start(t)
+		f.observed(t)
+		f.raft.MustApply(t, ledger.Command{RegisterNode: &ledger.RegisterNode{Node: ledger.Node{Name: "n1", ID: "n1",
+			Proxy: true, Holds: f.Describe().Holds}}})
+		after(time.Second)
+		f.behind(2)
+		after(f.Settings.Lease.ReportInterval.D())
+		f.takenOver(t)
+		after(f.Settings.Lease.TTL.D() / 2)
+		if got := f.wrote(); len(got) > 0 {
+			t.Errorf("the proxy was changed with a ledger that is behind: %v", got)
+		}
+		after(2 * f.Settings.Lease.TTL.D())
+		if f.proxy.Routes() != topology.Fenced {
+			t.Errorf("the ledger stays behind, and the proxy is %s", f.proxy.Routes())
+		}
+		f.catchesUp(t, after)
+		if f.proxy.Routes() != topology.Open {
+			t.Errorf("the ledger has caught up, and the proxy is %s", f.proxy.Routes())
+		}
+	})
+}
+
 // The local ledger of a sidecar that restarts may not contain the takeover yet.
 func TestAProxyThatWasTakenOverStartsFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

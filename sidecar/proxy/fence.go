@@ -175,7 +175,7 @@ func (k *reconciler) notPermitted(ctx context.Context, index uint64, want topolo
 		return min(LedgerCheckInterval, former), true // the lease of the former process is still valid, so keep its route
 	case left <= 0:
 		return k.withoutLeader(ctx, want, min(-left, -former), "no lease"), true
-	case !enough, !newest && !k.isRouteApplied:
+	case !enough, !newest && !k.isRouteApplied && !k.awaitsFirstRoute():
 		// No signal announces entries of other clusters, so check the ledger again soon.
 		return min(LedgerCheckInterval, k.withoutLeader(ctx, want, 0, "this node's Raft log is behind the leader's "+
 			"log")), true

@@ -52,6 +52,15 @@ func (p *Local) ObservedClusters() (names []string) {
 	return names
 }
 
+// awaitsFirstRoute reports whether the proxy still has the routing that it had in observe mode, and
+// the leader knows that. A failover then waits for this proxy, so it needs no fence while its
+// ledger catches up.
+func (k *reconciler) awaitsFirstRoute() bool {
+	stored := k.Acknowledged.Route(k.cluster)
+	return (stored.Epoch == 0 || stored.Mode == topology.Observed) &&
+		slices.Contains(k.Ledger.State().Nodes[k.Config.Node].Holds, k.cluster)
+}
+
 // observe reports what ProxySQL does, and what `remora cluster manage` would change there.
 func (k *reconciler) observe(ctx context.Context, want topology.Route) time.Duration {
 	want.Mode = topology.Open
