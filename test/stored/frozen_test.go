@@ -10,7 +10,7 @@ import (
 )
 
 // releases are the commits whose data every later version must open.
-var releases = []string{"51d0e16a", "c39fbaf1", "5fe99f0a", "919822dc"}
+var releases = []string{"51d0e16a", "c39fbaf1", "5fe99f0a", "4384e5bc"}
 
 // releasesWithLogs are those for which testdata also has generated logs.
 var releasesWithLogs = []string{"51d0e16a", "c39fbaf1"}
@@ -21,7 +21,7 @@ var frozen = map[string]string{
 	"data_dir-51d0e16a-open": "abfef985b3f75b1119ba507f",
 	"data_dir-c39fbaf1":      "aa3463c84881343c5f9eda61",
 	"data_dir-5fe99f0a":      "75c948ebf79a595d1b3f8081",
-	"data_dir-919822dc":      "2b868996f52ecbf02bc2d2d4",
+	"data_dir-4384e5bc":      "ba280a2feed5cd2fab5c3753",
 	"logs-51d0e16a.jsonl.gz": "3f93d7371d3d2179307a78ce",
 	"logs-c39fbaf1.jsonl.gz": "e2610affe1485426ca7186a0",
 	"format1.txt":            "d8855150c49d0f70d7df39a0",
