@@ -47,6 +47,15 @@ func (r Remora) Switchover(ctx context.Context) (time.Duration, error) {
 // Command types a command on the first node, and returns the time until its exit. After a success
 // it waits until the fleet is healthy.
 func (r Remora) Command(ctx context.Context, args ...string) (time.Duration, error) {
+	took, err := r.Time(ctx, args...)
+	if err != nil {
+		return took, err
+	}
+	return took, r.Converged(ctx)
+}
+
+// Time runs a command, and returns how long it took.
+func (r Remora) Time(ctx context.Context, args ...string) (time.Duration, error) {
 	c := exec.CommandContext(ctx, r.Binary, args...)
 	c.Env = append(os.Environ(), "REMORA_CONFIG="+r.Sidecars[0].ConfigFile())
 	began := time.Now()
@@ -55,7 +64,7 @@ func (r Remora) Command(ctx context.Context, args ...string) (time.Duration, err
 	if err != nil {
 		return took, fmt.Errorf("remora %s: %w: %s", args[0], err, out)
 	}
-	return took, r.Converged(ctx)
+	return took, nil
 }
 
 // Fail leaves the return of the old primary to Remora.

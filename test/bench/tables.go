@@ -34,8 +34,7 @@ func timeCommands(ctx context.Context, r *Run, l *lab.Lab, tables int) error {
 		return err
 	}
 	remora := applications.Remora{Fleet: s.f}
-	for _, command := range []string{"status", "doctor", "cluster manage main --dry-run",
-		"switchover main --dry-run", "switchover main"} {
+	for _, command := range []string{"status", "doctor", "switchover main --dry-run", "switchover main"} {
 		for range r.N {
 			took, err := remora.Command(ctx, strings.Fields(command)...)
 			exit := new(exec.ExitError)
@@ -44,6 +43,21 @@ func timeCommands(ctx context.Context, r *Run, l *lab.Lab, tables int) error {
 			}
 			r.AddTime(fmt.Sprintf("%s, %d tables", command, tables), took)
 		}
+	}
+	return timeAdoption(ctx, r, remora, tables)
+}
+
+// timeAdoption releases the cluster, because only an observed one has a plan.
+func timeAdoption(ctx context.Context, r *Run, remora applications.Remora, tables int) error {
+	if _, err := remora.Time(ctx, "cluster", "release", "main", "--yes"); err != nil {
+		return err
+	}
+	for range r.N {
+		took, err := remora.Time(ctx, "cluster", "manage", "main", "--dry-run")
+		if err != nil {
+			return err
+		}
+		r.AddTime(fmt.Sprintf("cluster manage main --dry-run, %d tables", tables), took)
 	}
 	return nil
 }

@@ -29,8 +29,8 @@ var (
 		"doctor {cluster}", "events", "recovery list", "recovery show {id}", "recovery show {id} --report", "server list",
 		"node list", "operation list {cluster}", "rescued list", "config export", "config show", "config diff {config}",
 		"cluster snapshot {cluster}", "sql SELECT/**/COUNT(*)FROM/**/recoveries", "server tag {cluster} {server} rack=1",
-		"events --audit", "config set {cluster} anti_flap 1s --dry-run", "cluster manage {cluster} --dry-run",
-		"switchover {cluster} --dry-run", "switchover {cluster}"}
+		"events --audit", "config set {cluster} anti_flap 1s --dry-run", "switchover {cluster} --dry-run",
+		"switchover {cluster}"}
 	paths = []string{"/v1/health", "/v1/status", "/v1/fleet", "/v1/nodes", "/v1/config", "/v1/doctor", "/v1/events",
 		"/v1/events?audit=true",
 		"/v1/recoveries", "/v1/recoveries/{id}", "/v1/recoveries/{id}/report", "/v1/rescued", "/v1/fleet/backup",
@@ -175,7 +175,7 @@ func (t timer) typeCommand(ctx context.Context, command string) error {
 	cmd.Env = append(os.Environ(), append(t.env, "REMORA_CONFIG="+t.sidecars[t.follower].ConfigFile())...)
 	out, err := cmd.CombinedOutput()
 	// The simulated servers do not answer all questions of the doctor.
-	if err != nil && !strings.HasPrefix(command, "doctor") && !strings.HasPrefix(command, "cluster manage") {
+	if err != nil && !strings.HasPrefix(command, "doctor") {
 		return fmt.Errorf("%w: %.500s", err, out)
 	}
 	return nil
