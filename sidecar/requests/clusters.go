@@ -40,7 +40,8 @@ func (s *Handlers) Manage(ctx context.Context, cluster string, r api.ManageReque
 	var adoption diagnostics.Adoption
 	var refusals []model.Refusal
 	needsFixes := r.Corrects && !r.DryRun // also if it repeats a request whose answer was lost
-	if (!r.Force || r.Corrects) && (s.Observes(cluster) || needsFixes) && s.Ports.Adapters(cluster).Examiner != nil {
+	needsChecks := (!r.Force || r.Corrects) && s.Observes(cluster)
+	if (needsChecks || needsFixes) && s.Ports.Adapters(cluster).Examiner != nil {
 		collect := s.Checkup.FactsForUser
 		if r.IsAutomatic {
 			collect = s.Checkup.FactsForNewCluster

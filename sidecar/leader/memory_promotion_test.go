@@ -1,4 +1,4 @@
-package survey_test
+package leader
 
 import (
 	"math/rand/v2"
@@ -14,14 +14,14 @@ import (
 	"github.com/remora-ha/remora/test/scene"
 )
 
-// promoted returns a switchover from a to b just before its promotion, with a memory that has seen
+// afterPromotion returns a switchover from a to b just before its promotion, and a memory that saw
 // the promotion succeed. So the reading of b is one that has arrived late.
-func promoted(t *testing.T) (*scene.Builder, *survey.Memory) {
+func afterPromotion(t *testing.T) (*scene.Builder, *survey.Memory) {
 	t.Helper()
 	b := scene.Three().Ask(model.Request{Kind: model.KindSwitchover, To: scene.At("b")}).Begin()
 	m := &survey.Memory{}
-	for stage := firstStage(b, m); !has(stage, model.Promote); stage = firstStage(b, m) {
-		if has(stage, model.SetWritable) {
+	for stage := firstStage(b, m); !hasStep(stage, model.Promote); stage = firstStage(b, m) {
+		if hasStep(stage, model.SetWritable) {
 			t.Fatalf("the switchover is rolled back: %s", stage)
 		}
 		b.Perform(stage)
@@ -37,14 +37,14 @@ func firstStage(b *scene.Builder, m *survey.Memory) model.Stage {
 	return plan.Remaining(assess.Of(&c))[0]
 }
 
-func has(stage model.Stage, kind model.StepKind) bool {
+func hasStep(stage model.Stage, kind model.StepKind) bool {
 	return slices.ContainsFunc(stage, func(s model.Step) bool { return s.Kind == kind })
 }
 
 func TestALateReadingOpensNoSecondWriter(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		b, m := promoted(t)
+		b, m := afterPromotion(t)
 		if random.IntN(2) == 0 { // it was read in the middle of the promotion
 			b.Inst("b").State.Sources = nil
 		}
@@ -53,7 +53,7 @@ func TestALateReadingOpensNoSecondWriter(t *testing.T) {
 		}
 		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt.Add(time.Duration(random.IntN(2000)) * time.Millisecond)
 		b.Pass(time.Duration(random.IntN(5000)) * time.Millisecond)
-		if stage := firstStage(b, m); has(stage, model.SetWritable) {
+		if stage := firstStage(b, m); hasStep(stage, model.SetWritable) {
 			t.Errorf("seed %d: %s", seed, stage)
 		}
 	}
@@ -67,10 +67,10 @@ func TestARollbackGoesOnAfterThePromotionHasEnded(t *testing.T) {
 		"the target has restarted": func(b *scene.Builder, _ *survey.Memory) { b.Inst("b").State.Boot = "another" },
 		"the target is down":       func(b *scene.Builder, _ *survey.Memory) { b.Inst("b").Reach = topology.Down },
 	} {
-		b, m := promoted(t)
+		b, m := afterPromotion(t)
 		b.Case.Intent.Deadline = b.Case.Snapshot.TakenAt
 		end(b, m)
-		if stage := firstStage(b, m); !has(stage, model.SetWritable) {
+		if stage := firstStage(b, m); !hasStep(stage, model.SetWritable) {
 			t.Errorf("%s: %s", name, stage)
 		}
 	}
