@@ -176,6 +176,9 @@ func (r *run) setUp(ctx context.Context, l *lab.Lab, env Environment, rn Runner,
 	if err != nil {
 		return err
 	}
+	if env.SemiSync {
+		r.awaitSemiSync(bounded)
+	}
 	r.log.start, r.log.samples = time.Now(), nil
 	r.note("the clients start")
 	r.clients, err = startClients(ctx, r.site, r.record, func() bool { return r.has(nil, idle) })
@@ -202,6 +205,21 @@ func (r *run) findCrash() error {
 		}
 	}
 	return nil
+}
+
+// awaitSemiSync gives Remora the time to turn semi-sync on, because expectations rely on that. Some
+// environments prevent it on purpose, so a timeout is no error.
+func (r *run) awaitSemiSync(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	err := lab.Eventually(ctx, "semi-sync on the primary", 200*time.Millisecond, func() (bool, string) {
+		row, err := r.servers[0].db.Row(ctx, "SHOW GLOBAL STATUS WHERE Variable_name IN "+
+			"('Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status')")
+		return row["Value"] == "ON", fmt.Sprint(row, err)
+	})
+	if err != nil {
+		r.note("%v", err)
+	}
 }
 
 func awaitUptime(ctx context.Context, c *component) error {
