@@ -75,3 +75,15 @@ func TestARollbackGoesOnAfterThePromotionHasEnded(t *testing.T) {
 		}
 	}
 }
+
+// A promotion leaves its target read-only in such a site, and would be repeated without an end.
+func TestAReadingStaysTrueInASiteThatMayNotWrite(t *testing.T) {
+	for _, state := range []model.SiteState{model.SiteActive, model.SiteSealed, model.SiteStandby} {
+		b, m := afterPromotion(t)
+		b.Case.Site = &model.Site{State: state}
+		m.NoteSeen(&b.Case, b.Case.Snapshot.TakenAt)
+		if got := b.Inst("b").State.Writable(); got != (state == model.SiteActive) {
+			t.Errorf("the site is %s, and the target counts as writable: %t", state, got)
+		}
+	}
+}

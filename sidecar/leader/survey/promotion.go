@@ -47,7 +47,8 @@ func (m *Memory) notePromotion(c *model.Input, now time.Time) {
 	}
 	m.targetBoot = to.State.BootID()
 	isValid := isPromoted && now.Sub(last.at) < promotionValidity && last.boot != "" && !to.State.RestartedSince(last.boot)
-	if !isValid || route.Writer == in.To || route.IsStandby || to.State.Writable() {
+	staysReadOnly := c.Site != nil && !c.Site.State.MayWrite()
+	if !isValid || route.Writer == in.To || staysReadOnly || to.State.Writable() {
 		return
 	}
 	state := *to.State
