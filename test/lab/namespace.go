@@ -52,9 +52,11 @@ func (ns *namespace) do(f func() error) (err error) {
 	return err
 }
 
-// visit runs f in the namespace and then leaves it. The caller must lock its thread. If leaving
-// fails, the thread must not be used again.
+// visit runs f in the namespace and then leaves it. A namespace belongs to a thread, so the
+// goroutine keeps its thread meanwhile.
 func (ns *namespace) visit(f func() error) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	home, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return fmt.Errorf("enter a network namespace: %w", err)
@@ -64,7 +66,11 @@ func (ns *namespace) visit(f func() error) error {
 		return err
 	}
 	err = f()
-	return errors.Join(err, (&namespace{file: home}).enter())
+	if stuck := (&namespace{file: home}).enter(); stuck != nil {
+		runtime.LockOSThread() // no other goroutine may get this thread
+		return errors.Join(err, stuck)
+	}
+	return err
 }
 
 // onNewThread runs f on an operating system thread that ends with it: the runtime destroys the

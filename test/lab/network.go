@@ -188,7 +188,7 @@ func (h *Host) ip() string {
 	return h.IP
 }
 
-// start starts a command on the host, from a thread that is locked.
+// start starts a command on the host.
 func (h *Host) start(cmd *exec.Cmd) error {
 	if h == nil {
 		return cmd.Start()
