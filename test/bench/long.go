@@ -68,7 +68,7 @@ func interfaces(ctx context.Context, r *Run) error {
 
 // growth watches two fleets with three sidecars, and three servers in each cluster.
 func growth(ctx context.Context, r *Run) error {
-	r.opts.Scale.Sidecars, r.opts.Scale.Kills, r.opts.For = 3, 1, 10*time.Second
+	r.opts.Scale.Sidecars, r.opts.Scale.Kills, r.opts.For = 3, 2, 10*time.Second
 	for _, clusters := range []int{333, 1000} {
 		r.opts.Scale.Clusters, r.opts.Scale.Servers = clusters, 3*clusters
 		r.size = fmt.Sprintf(", %d clusters", clusters)
