@@ -5,7 +5,6 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"time"
 )
 
 // A goroutine that waits can continue on another thread, and so outside of the lab's network.
@@ -21,17 +20,23 @@ func TestAVisitStaysInItsNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect := func(want string) error {
-		time.Sleep(time.Millisecond)
 		got, err := os.Readlink("/proc/thread-self/ns/net")
 		if got != want {
 			t.Errorf("the thread is in %s, want %s", got, want)
 		}
 		return err
 	}
-	var visitors sync.WaitGroup
-	for range 50 {
+	const count = 50
+	var visitors, entering sync.WaitGroup
+	entering.Add(count)
+	awaitOthers := func() error {
+		entering.Done()
+		entering.Wait()
+		return expect(inside)
+	}
+	for range count {
 		visitors.Go(func() {
-			if err := errors.Join(ns.visit(func() error { return expect(inside) }), expect(outside)); err != nil {
+			if err := errors.Join(ns.visit(awaitOthers), expect(outside)); err != nil {
 				t.Error(err)
 			}
 		})
